@@ -1,7 +1,7 @@
 //! Attempts on the target of a fault, and the time from which too many of them fail.
 
 use hms_machine::Record;
-use hms_scenario::model::FaultKind;
+use hms_scenario::model::FaultClass;
 use hms_sim::world::{BUCKET, HarmRow, REACH, TraceKind};
 
 use super::{Evidence, Incident};
@@ -9,13 +9,8 @@ use super::{Evidence, Incident};
 /// Share of attempts on affected agents that may fail without a sign of a fault.
 const FAILING_MAX: f64 = 0.01;
 
-/// Buckets that are looked at.
+/// The number of buckets over which that share is taken.
 const WINDOW: u64 = REACH.as_nanos() / BUCKET.as_nanos();
-
-/// Whether what a fault does to attempts is that the network loses them.
-fn is_of_network(kind: &FaultKind) -> bool {
-    matches!(kind, FaultKind::Link(_) | FaultKind::Partition(_) | FaultKind::SlowNic { .. })
-}
 
 /// The agents and services whose attempts count.
 pub(super) struct Scope {
@@ -23,7 +18,7 @@ pub(super) struct Scope {
     agents: Vec<bool>,
     /// Indexed by `ServiceId`: all agents of the service are affected.
     services: Vec<bool>,
-    /// Indexed by `AgentId`: whether those that the network lost count. Only a network fault can
+    /// Indexed by `AgentId`: whether attempts that the network lost count. Only a network fault can
     /// cause them, unless the agent was moved to where the network loses them.
     lost: Vec<bool>,
 }
@@ -37,7 +32,8 @@ impl Scope {
             .by_service
             .iter()
             .map(|replicas| replicas.iter().all(|agent| agents[agent.index()]));
-        let of_network = is_of_network(&evidence.schedule.faults[incident.fault.0 as usize].kind);
+        let class = evidence.schedule.get(incident.fault).kind.facts().class;
+        let of_network = matches!(class, FaultClass::Network | FaultClass::Partition);
         let mut lost = vec![of_network; evidence.places.agents.len()];
         for row in evidence.trace.iter().filter(|row| row.at >= incident.start) {
             if let TraceKind::Stack { record: Record::Moved { agent, .. }, .. } = row.kind {
@@ -62,7 +58,9 @@ impl Scope {
             .iter()
             .take_while(|row| row.bucket < bucket + WINDOW)
             .filter(|row| self.holds(row));
-        let (mut succeeded, mut failed, mut first) = (0.0, 0.0, None);
+        let mut succeeded = 0.0;
+        let mut failed = 0.0;
+        let mut first = None;
         for row in rows {
             let counts = row.agent.is_none_or(|agent| self.lost[agent.index()]);
             let bad = if counts { row.failed } else { row.failed - row.lost };

@@ -1,7 +1,7 @@
 //! The targets of a fault, and their description.
 
 use hms_machine::{AgentId, NodeId};
-use hms_scenario::model::{DiskFailure, FaultKind, LinkFault, PartitionShape, Scenario};
+use hms_scenario::model::{FaultKind, PartitionShape, Scenario};
 use hms_sim::faults::{ScheduledFault, Victims};
 use hms_sim::services::placement::Placement;
 use hms_sim::world::{TraceKind, TraceRow};
@@ -22,11 +22,12 @@ pub fn fault_targets(
         .take_while(|row| row.kind != TraceKind::FaultBegan(fault.id))
         .for_each(|row| down.read(row));
     let home = |agent: AgentId| down.home(agent, places);
-    (targets_from(fault, scenario, places, &home).0, harmed_from(fault, scenario, places, &home))
+    let (nodes, _) = targets_from(fault, scenario, places, &home);
+    (nodes, harmed_from(fault, scenario, places, &home))
 }
 
-/// Hosts of which a suspicion, and agents of which a failure, may come from this fault; `home`: the
-/// node on which an agent lives.
+/// The hosts that may be suspected because of this fault, and the agents that may fail because of
+/// it. `home` gives the node on which an agent lives.
 pub(super) fn targets_from(
     fault: &ScheduledFault,
     scenario: &Scenario,
@@ -91,54 +92,13 @@ fn partitioned(shape: &PartitionShape) -> Option<Vec<NodeId>> {
 
 /// The kind as it is written in a scenario file.
 pub fn kind_name(kind: &FaultKind) -> &'static str {
-    match kind {
-        FaultKind::Crash { .. } => "crash",
-        FaultKind::AgentCrash => "agent_crash",
-        FaultKind::ReplicaDown => "replica_down",
-        FaultKind::CrashLoop { .. } => "crash_loop",
-        FaultKind::Pause => "pause",
-        FaultKind::Drain => "drain",
-        FaultKind::Hang => "hang",
-        FaultKind::SlowCpu { .. } => "slow_cpu",
-        FaultKind::SlowDisk { .. } => "slow_disk",
-        FaultKind::SlowNic { .. } => "slow_nic",
-        FaultKind::Link(LinkFault::Latency { .. }) => "latency",
-        FaultKind::Link(LinkFault::Loss { .. }) => "loss",
-        FaultKind::Link(LinkFault::Duplicate { .. }) => "duplicate",
-        FaultKind::Link(LinkFault::Reorder { .. }) => "reorder",
-        FaultKind::Link(LinkFault::Corrupt { .. }) => "corrupt",
-        FaultKind::Link(LinkFault::Clog) => "clog",
-        FaultKind::Link(LinkFault::Throttle { .. }) => "throttle",
-        FaultKind::Partition(_) => "partition",
-        FaultKind::ClockStep { .. } => "clock_step",
-        FaultKind::ClockDrift { .. } => "clock_drift",
-        FaultKind::ClockStrobe { .. } => "clock_strobe",
-        FaultKind::Stack(fault) => fault.name(),
-        FaultKind::Disk(DiskFailure::Stall) => "disk_stall",
-        FaultKind::Disk(DiskFailure::Full) => "disk_full",
-        FaultKind::Disk(DiskFailure::Errors { .. }) => "disk_errors",
-        FaultKind::Disk(DiskFailure::BitFlips { .. }) => "bit_flips",
-        FaultKind::Disk(DiskFailure::Misdirected { .. }) => "misdirected",
-        FaultKind::MemoryLeak { .. } => "memory_leak",
-        FaultKind::HandleLeak { .. } => "handle_leak",
-        FaultKind::Surge { .. } => "surge",
-        FaultKind::Herd { .. } => "herd",
-        FaultKind::Regression { .. } => "regression",
-        FaultKind::Change(change) => change.name(),
-        FaultKind::Poison { .. } => "poison",
-        FaultKind::Gray { .. } => "gray",
-        FaultKind::Outage { .. } => "outage",
-        FaultKind::Delay { .. } => "delay",
-        FaultKind::SlowStart { .. } => "slow_start",
-        FaultKind::SlowCheck { .. } => "slow_check",
-        FaultKind::Errors { .. } => "errors",
-    }
+    kind.facts().name
 }
 
-/// What is promised of a kind of fault.
+/// Which targets of the scorecard apply to a kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Promise {
-    /// By it something stops, is cut off or refuses: a failure, to be detected within a second.
+    /// Something stops, is cut off or refuses: a failure, to be detected within a second.
     /// Others are degradations as small as a scenario says.
     pub detected: bool,
     /// It is one of crash, pause, slow, leak, disk and zone faults, against which a recovery helps.
@@ -147,59 +107,7 @@ pub struct Promise {
     pub healed: bool,
 }
 
-/// What is promised of a kind of fault.
-pub(super) fn promise(kind: &FaultKind) -> Promise {
-    let (detected, healed) = match kind {
-        FaultKind::Crash { .. }
-        | FaultKind::AgentCrash
-        | FaultKind::Hang
-        | FaultKind::Pause
-        | FaultKind::Partition(_)
-        | FaultKind::Disk(DiskFailure::Stall | DiskFailure::Full | DiskFailure::Errors { .. }) => {
-            (true, true)
-        }
-        FaultKind::CrashLoop { .. }
-        | FaultKind::ReplicaDown
-        | FaultKind::Poison { .. }
-        | FaultKind::Link(LinkFault::Clog) => (true, false),
-        FaultKind::SlowCpu { .. }
-        | FaultKind::SlowDisk { .. }
-        | FaultKind::SlowNic { .. }
-        | FaultKind::MemoryLeak { .. }
-        | FaultKind::HandleLeak { .. }
-        | FaultKind::Disk(DiskFailure::BitFlips { .. } | DiskFailure::Misdirected { .. }) => {
-            (false, true)
-        }
-        FaultKind::Link(
-            LinkFault::Latency { .. }
-            | LinkFault::Loss { .. }
-            | LinkFault::Duplicate { .. }
-            | LinkFault::Reorder { .. }
-            | LinkFault::Corrupt { .. }
-            | LinkFault::Throttle { .. },
-        )
-        | FaultKind::ClockStep { .. }
-        | FaultKind::ClockDrift { .. }
-        | FaultKind::ClockStrobe { .. }
-        | FaultKind::Stack(_)
-        | FaultKind::Surge { .. }
-        | FaultKind::Change(_)
-        | FaultKind::Herd { .. }
-        | FaultKind::Regression { .. }
-        | FaultKind::Delay { .. }
-        | FaultKind::SlowStart { .. }
-        | FaultKind::SlowCheck { .. }
-        | FaultKind::Drain
-        | FaultKind::Errors { .. }
-        | FaultKind::Gray { .. }
-        | FaultKind::Outage { .. } => (false, false),
-    };
-    Promise { detected, healed }
-}
-
 pub(super) fn victims_text(fault: &ScheduledFault, scenario: &Scenario) -> String {
-    let names =
-        |nodes: &[NodeId]| nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ");
     match (&fault.kind, &fault.victims) {
         (FaultKind::Partition(shape), _) => partition_text(shape),
         (_, Victims::Nodes(nodes)) => names(nodes),
@@ -226,8 +134,6 @@ pub(super) fn victims_text(fault: &ScheduledFault, scenario: &Scenario) -> Strin
 }
 
 fn partition_text(shape: &PartitionShape) -> String {
-    let names =
-        |nodes: &[NodeId]| nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ");
     match shape {
         PartitionShape::Sides(sides) => {
             sides.iter().map(|side| names(side)).collect::<Vec<_>>().join(" | ")
@@ -239,4 +145,8 @@ fn partition_text(shape: &PartitionShape) -> String {
         PartitionShape::Bridge(node) => format!("halves bridged by {node}"),
         PartitionShape::Flapping { shape, .. } => format!("{} (flapping)", partition_text(shape)),
     }
+}
+
+fn names(nodes: &[NodeId]) -> String {
+    nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ")
 }
