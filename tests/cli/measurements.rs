@@ -160,7 +160,7 @@ fn the_model_of_online_boutique_has_its_real_cpu_use_or_says_where_not() {
     }
     // Its traced throttling needs more than its real 49 %.
     let assumed = report["assumed"].as_array().unwrap().iter().map(Value::to_string);
-    let differing = String::from_iter(assumed.filter(|note| note.contains("another CPU use")));
+    let differing = String::from_iter(assumed.filter(|note| note.contains("CPU use that differs")));
     assert!(differing.contains("currencyservice"), "{differing}");
 }
 

@@ -23,6 +23,8 @@ use crate::style::{Style, paint};
 use crate::time_limit::{TimeArguments, TimeLimit};
 use crate::{cost, interrupt, output};
 
+/// The id of a row that every table with shares of CPU has.
+const MONITORING_OVERHEAD: &str = "HM-S3";
 const SEEDS: u64 = 10;
 const SEEDS_MAX: u64 = 100_000;
 /// The time of the reference suite without `--minutes`.
@@ -233,7 +235,7 @@ fn missed(row: &Row) -> String {
 
 fn table(rows: &[Row]) -> String {
     let mut table = Table::new();
-    table.load_style(NOTHING).set_header(["figure", "target", "measured", "95 % interval", ""]);
+    table.load_style(NOTHING).set_header(["figure", "target", "value", "95 % interval", ""]);
     for row in rows {
         let interval = row
             .low
@@ -262,6 +264,11 @@ fn table(rows: &[Row]) -> String {
     }
     let mut text = String::new();
     let _ = writeln!(text, "{}", table.trim_fmt());
+    if rows.iter().any(|row| row.id == MONITORING_OVERHEAD) {
+        text.push_str(
+            "\nShares of CPU are simulated, from the assumed `host.stack_cpu` for each input.\n",
+        );
+    }
     if let Some(scorecard::Blocked { faults, of, p95 }) = rows.iter().find_map(|row| row.blocked) {
         let _ = writeln!(
             text,

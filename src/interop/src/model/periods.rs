@@ -87,7 +87,11 @@ pub(super) fn choose(visits: &mut Visits, names: &Spans, notes: &mut Vec<Note>) 
             ));
             let lost =
                 retain(visits, &chosen.members).into_iter().map(|service| names.name(service));
-            notes.extend(Note::listing(NoteKind::Ignored, "services only of other loads", lost));
+            notes.extend(Note::listing(
+                NoteKind::Ignored,
+                "services that appear only at other levels of load",
+                lost,
+            ));
         }
     }
     found.times = periods(visits).iter().map(|period| time_of(period, visits)).collect();

@@ -48,7 +48,7 @@ pub(super) fn set_work(plan: &mut Plan<'_>, model: &Model, usage: &Usage, notes:
         }
     }
     notes.list(NoteKind::Measured, "CPU use (`work`)", &measured);
-    let heading = "another CPU use than the measured one, to keep the traced latencies";
+    let heading = "CPU use that differs from your metrics, so that latencies match the traces";
     notes.list(NoteKind::Assumed, heading, &differing);
 }
 

@@ -279,8 +279,8 @@ fn report_assumptions(
     let mut operations = model.services.iter().flat_map(|service| &service.operations);
     if operations.any(|operation| !operation.calls.is_empty()) {
         notes.assumed(format!(
-            "an application gives up a call after {patience} (`timeout`), and needs it unless \
-             a traced request outlived its failure (`optional`)"
+            "an application gives up a call after {patience} (`timeout`). A failed call fails its request, unless \
+             the traces show requests that succeeded without it (`optional`)"
         ));
     }
 }
@@ -422,7 +422,7 @@ fn throttling_limit(
     options: &Options,
 ) -> Result<f64, &'static str> {
     if options.sampling < 1.0 {
-        return Err("the traces have only a part of that");
+        return Err("the traces are only a sample of the requests");
     }
     if plan.is_external {
         return Err("it has no spans of a server");

@@ -244,12 +244,7 @@ impl Writer<'_> {
             let comment = "Each seed draws one fault, at any service. These are relative rates.";
             self.out.table("[episodes]", comment);
             for kind in EpisodeKind::ALL {
-                // Without manifests, a slow start is no more than a replica that is down.
-                let needs_pods = matches!(
-                    kind,
-                    EpisodeKind::Release | EpisodeKind::SlowStart | EpisodeKind::Drain
-                );
-                if self.has_workloads || !needs_pods {
+                if self.has_workloads || !needs_pods(kind) {
                     self.out.set_with(kind.name(), 1, "assumed");
                 }
             }
@@ -483,7 +478,9 @@ impl Writer<'_> {
             && let Err(why) = write_autoscaler(out, autoscaler, declared.cpu_request, plan)
         {
             let name = &service.name;
-            notes.ignored(format!("the autoscaler of {name}, but for its minimum: {why}"));
+            notes.ignored(format!(
+                "the autoscaler of {name}, except for its minimum of replicas: {why}"
+            ));
         }
     }
 
@@ -590,4 +587,24 @@ impl Writer<'_> {
 
 fn exponential(mean: f64) -> String {
     format!("{{ kind = \"exponential\", mean = {} }}", text::time(mean))
+}
+
+/// Whether the episode needs manifests. Without them, a slow start is only a replica that is down.
+fn needs_pods(kind: EpisodeKind) -> bool {
+    match kind {
+        EpisodeKind::Release | EpisodeKind::SlowStart | EpisodeKind::Drain => true,
+        EpisodeKind::Down
+        | EpisodeKind::Hang
+        | EpisodeKind::Gray
+        | EpisodeKind::SlowReplica
+        | EpisodeKind::SlowService
+        | EpisodeKind::Errors
+        | EpisodeKind::Stuck
+        | EpisodeKind::Surge
+        | EpisodeKind::Pair
+        | EpisodeKind::Stall
+        | EpisodeKind::ServiceStall
+        | EpisodeKind::SlowCheck
+        | EpisodeKind::FailFast => false,
+    }
 }

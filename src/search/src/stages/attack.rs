@@ -107,7 +107,7 @@ impl StressFinding {
         let verdict = match &self.setback {
             _ if self.is_worse => "Worse",
             Some(_) => "Inconclusive",
-            None => "Not worse",
+            None => "Not clearly worse",
         };
         let Some(setback) = &self.setback else {
             let after = self.optimized.map_or("a trial fails".to_owned(), percent);

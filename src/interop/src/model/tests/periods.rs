@@ -18,7 +18,7 @@ fn the_highest_calm_load_is_modelled_and_not_the_average() {
     assert_eq!(model.rate(&model.figures), Some(25.0));
     assert_eq!(model.periods.loads, Some(0.25..=2.0));
     assert_eq!([model.periods.growth["web"], model.periods.growth["db"]], [0.0, 4e6]);
-    assert!(says(&model, "services only of other loads: mail"));
+    assert!(says(&model, "services that appear only at other levels of load: mail"));
 }
 
 #[test]
