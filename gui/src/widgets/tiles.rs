@@ -82,7 +82,7 @@ const TILE: Vec2 = vec2(158.0, 63.0);
 
 /// An objective compared with its target.
 fn against(objective: &Objective) -> Option<(String, Color32)> {
-    let promised = promised(objective.definition.name)?;
+    let promised = promised(objective.definition.kind)?;
     let target = format!("target {}", promised.text());
     Some(verdict(&target, objective.value.map(|value| promised.is_met_by(value))))
 }

@@ -11,6 +11,7 @@ use hms_lab::campaign_charts::{SweepChart, titles};
 use hms_results::plots::Chart;
 use hms_search::Objective;
 use hms_study::campaign::Snapshot;
+use hms_trial::ObjectiveKind;
 
 pub use self::design::{Compared, DETECTORS, Design, Varied};
 pub use self::files::CampaignFiles;
@@ -108,12 +109,15 @@ impl Experiments {
         self.design.get_or_insert_with(|| Design::first(model, &self.choices));
         if self.measured.is_empty() {
             let others = if model.stack().health.enabled {
-                ["suspicion_mean", "needless_recoveries"]
+                [ObjectiveKind::SuspicionMean, ObjectiveKind::NeedlessRecoveries]
             } else {
-                ["restore_mean", "latency_all_p99"]
+                [ObjectiveKind::RestoreMean, ObjectiveKind::LatencyAllP99]
             };
-            self.measured =
-                ["client_loss"].into_iter().chain(others).filter_map(Objective::named).collect();
+            self.measured = [ObjectiveKind::ClientLoss]
+                .into_iter()
+                .chain(others)
+                .map(Objective::from)
+                .collect();
         }
     }
 
@@ -223,8 +227,13 @@ fn sentence(sweep: &Snapshot, objective: &Objective) -> Option<String> {
         ));
     }
     let mut doubt = if above_least < below_most { "" } else { " Their intervals overlap." };
-    let censored =
-        Objective::named("restore_censored").filter(|_| objective.column().starts_with("restore_"));
+    let censored = matches!(
+        objective.kind(),
+        Some(
+            ObjectiveKind::RestoreMean | ObjectiveKind::RestoreP95 | ObjectiveKind::RestoreCensored
+        )
+    )
+    .then(|| Objective::from(ObjectiveKind::RestoreCensored));
     if censored.is_some_and(|censored| {
         censored != *objective
             && all.iter().any(|(place, _)| row_values(sweep, &censored, *place, ["mean"])[0] > 0.0)

@@ -4,17 +4,16 @@ mod outcome;
 mod plan;
 mod plane;
 
-use hms_search::{Launch, Recovery};
 use std::error::Error;
 use std::path::Path;
 use std::sync::Arc;
 
 use hms_inputs::Inputs;
 use hms_results::plots::{Chart, ChartCurve, CurveRole};
-use hms_search::Objective;
 use hms_search::charts::Charts;
 use hms_search::folder::{self, StoredResult};
-
+use hms_search::{Launch, Objective, Recovery};
+use hms_trial::ObjectiveKind;
 pub use outcome::{Advice, Line, Outcome, Table};
 pub use plan::{Plan, Progress, rough_time};
 pub use plane::{Click, Dot, Plane};
@@ -62,10 +61,10 @@ pub struct ObjectiveCharts {
 
 /// A column's name for people, within a sentence: `time to restore service`.
 pub fn label(column: &str) -> String {
-    match column {
-        "overhead_cpu" => "CPU overhead".to_owned(),
-        "suspicion_mean" => "time to suspect".to_owned(),
-        "wasted_work" => "busy time held by abandoned requests".to_owned(),
+    match ObjectiveKind::named(column) {
+        Some(ObjectiveKind::OverheadCpu) => "CPU overhead".to_owned(),
+        Some(ObjectiveKind::SuspicionMean) => "time to suspect".to_owned(),
+        Some(ObjectiveKind::WastedWork) => "busy time held by abandoned requests".to_owned(),
         _ => Objective::named(column)
             .map_or(column.to_owned(), |known| known.phrase())
             .replace('_', " "),

@@ -4,6 +4,7 @@ use hms_machine::format::counted;
 use hms_search::folder::{Family, StoredResult};
 use hms_search::summary::{Gain, Rated, Summary};
 use hms_search::{Figures, Finding, RECOMMENDED, percent};
+use hms_trial::ObjectiveKind;
 
 use super::{axis, label, value_text};
 use crate::figures::NOTHING;
@@ -203,28 +204,28 @@ fn gains_and_costs(result: &StoredResult, search: &Search) -> Table {
         lines.push(Line::measured(name, [measured.baseline, measured.optimized].map(text), gain));
     }
     let comparison = result.in_scenario();
-    let mut add = |column: &str, of: fn(&Figures) -> Option<f64>| {
-        if objectives.iter().all(|measured| measured.objective.column() != column)
+    let mut add = |kind: ObjectiveKind, of: fn(&Figures) -> Option<f64>| {
+        if objectives.iter().all(|measured| measured.objective.kind() != Some(kind))
             && let Some(values) = of(&comparison.baseline).zip(of(&comparison.optimized))
             && values != (0.0, 0.0)
         {
-            let (name, text) = axis(search, column);
+            let (name, text) = axis(search, kind.name());
             lines.push(Line::of(&name, values.into(), text));
         }
     };
-    add("client_loss", |figures| Some(figures.error_rate));
-    add("duplicate_writes", |figures| figures.duplicate_writes);
-    add("restore_mean", |figures| figures.healing?.time_to_restore);
-    add("detection_mean", |figures| figures.healing?.time_to_detect);
-    add("suspicion_mean", |figures| figures.healing?.time_to_suspect);
-    add("false_alarms", |figures| Some(figures.healing?.false_alarms));
-    add("restarts", |figures| Some(figures.healing?.recoveries));
-    add("needless_recoveries", |figures| figures.healing?.needless_recoveries);
-    add("latency_all_p99", |figures| Some(figures.latency_p99));
-    add("attempts_per_request", |figures| Some(figures.attempts_per_request));
-    add("wasted_work", |figures| Some(figures.wasted_work));
-    add("overhead_cpu", |figures| Some(figures.healing?.overhead));
-    add("replica_seconds", |figures| Some(figures.replica_seconds));
+    add(ObjectiveKind::ClientLoss, |figures| Some(figures.error_rate));
+    add(ObjectiveKind::DuplicateWrites, |figures| figures.duplicate_writes);
+    add(ObjectiveKind::RestoreMean, |figures| figures.healing?.time_to_restore);
+    add(ObjectiveKind::DetectionMean, |figures| figures.healing?.time_to_detect);
+    add(ObjectiveKind::SuspicionMean, |figures| figures.healing?.time_to_suspect);
+    add(ObjectiveKind::FalseAlarms, |figures| Some(figures.healing?.false_alarms));
+    add(ObjectiveKind::Restarts, |figures| Some(figures.healing?.recoveries));
+    add(ObjectiveKind::NeedlessRecoveries, |figures| figures.healing?.needless_recoveries);
+    add(ObjectiveKind::LatencyAllP99, |figures| Some(figures.latency_p99));
+    add(ObjectiveKind::AttemptsPerRequest, |figures| Some(figures.attempts_per_request));
+    add(ObjectiveKind::WastedWork, |figures| Some(figures.wasted_work));
+    add(ObjectiveKind::OverheadCpu, |figures| Some(figures.healing?.overhead));
+    add(ObjectiveKind::ReplicaSeconds, |figures| Some(figures.replica_seconds));
     Table { title: "Gains and costs", lines }
 }
 

@@ -4,6 +4,7 @@ use hms_inspect::session::Chronicle;
 use hms_scenario::model::{SloGoal, SloScope};
 use hms_search::{percent, time_text};
 use hms_study::scorecard::promised;
+use hms_trial::ObjectiveKind;
 
 use crate::figures::{NOTHING, meaning};
 
@@ -24,23 +25,23 @@ pub struct Figure {
 
 /// Error rate, latency, time to detect and time to restore service.
 pub(super) fn figures(chronicle: &Chronicle) -> [Figure; 4] {
-    let figure = |name: &str, objective: &str, text: fn(f64) -> String| Figure {
+    let figure = |name: &str, objective: ObjectiveKind, text: fn(f64) -> String| Figure {
         name: name.to_owned(),
-        value: chronicle.objective(objective).map_or_else(|| NOTHING.to_owned(), text),
+        value: chronicle.value(objective).map_or_else(|| NOTHING.to_owned(), text),
         note: "no SLO".to_owned(),
         is_good: None,
-        help: meaning(objective).to_owned(),
+        help: meaning(objective.name()).to_owned(),
     };
-    let mut errors = figure("Error rate", "client_loss", percent);
-    let mut latency = figure("Latency p99", "latency_p99", time_text);
-    let mut detection = figure("Time to detect, p99", "detection_p99", time_text);
-    let mut restore = figure("Time to restore service", "restore_mean", time_text);
+    let mut errors = figure("Error rate", ObjectiveKind::ClientLoss, percent);
+    let mut latency = figure("Latency p99", ObjectiveKind::LatencyP99, time_text);
+    let mut detection = figure("Time to detect, p99", ObjectiveKind::DetectionP99, time_text);
+    let mut restore = figure("Time to restore service", ObjectiveKind::RestoreMean, time_text);
     "of successful requests".clone_into(&mut latency.note);
     // A censored time counts as the length of the run.
     let is_censored = |seconds: f64| seconds >= chronicle.end().as_secs_f64();
     let times: Vec<f64> =
         chronicle.episodes.iter().filter_map(|episode| episode.detection_seconds).collect();
-    match (chronicle.objective("detection_p99"), promised("detection_p99")) {
+    match (chronicle.value(ObjectiveKind::DetectionP99), promised(ObjectiveKind::DetectionP99)) {
         (Some(seconds), _) if is_censored(seconds) => {
             let missed = times.iter().filter(|time| is_censored(**time)).count();
             "never".clone_into(&mut detection.value);

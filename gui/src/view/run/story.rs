@@ -7,7 +7,7 @@ use hms_results::plots::Interval;
 use hms_scenario::model::{Arrivals, FaultKind, PartitionShape};
 use hms_search::{percent, time_text};
 use hms_sim::faults::Victims;
-use hms_trial::fault_label;
+use hms_trial::{ObjectiveKind, fault_label};
 
 use super::{Push, RunView, node_name};
 
@@ -77,7 +77,8 @@ impl RunView {
     pub fn injection_sentence(&self, fault: &str, before: Option<&RunView>) -> Option<String> {
         let episode = self.chronicle.episodes.iter().find(|episode| episode.name == fault)?;
         let failed = self.failed_requests();
-        let rate = |run: &RunView| percent(run.chronicle.objective("client_loss").unwrap_or(0.0));
+        let rate =
+            |run: &RunView| percent(run.chronicle.value(ObjectiveKind::ClientLoss).unwrap_or(0.0));
         let effect = match before {
             // Users who wait send fewer requests. Only the error rate includes those not sent.
             Some(before) if self.has_closed_load() => {
@@ -98,8 +99,8 @@ impl RunView {
 
     /// This run beside another one of the same scenario.
     pub fn comparison_sentence(&self, other: &RunView) -> Option<String> {
-        let rate = percent(self.chronicle.objective("client_loss")?);
-        let other_rate = percent(other.chronicle.objective("client_loss")?);
+        let rate = percent(self.chronicle.value(ObjectiveKind::ClientLoss)?);
+        let other_rate = percent(other.chronicle.value(ObjectiveKind::ClientLoss)?);
         let other = other.name_beside(self);
         Some(format!("Error rate: {rate} with {}, {other_rate} with {other}.", self.configuration))
     }
@@ -111,23 +112,25 @@ fn requests(count: u64, adjective: &str) -> String {
 
 /// What clients saw, as a clause.
 fn errors(chronicle: &Chronicle) -> String {
-    let fallbacks = chronicle.objective("degraded").filter(|share| *share > 0.0);
-    let errors = match (chronicle.objective("client_loss"), fallbacks) {
+    let fallbacks = chronicle.value(ObjectiveKind::Degraded).filter(|share| *share > 0.0);
+    let errors = match (chronicle.value(ObjectiveKind::ClientLoss), fallbacks) {
         (None, _) => "the run measured no requests".to_owned(),
         (Some(0.0), None) => "no request failed".to_owned(),
         (Some(0.0), Some(share)) => {
             format!("no request failed, but {} got a fallback response", percent(share))
         }
-        (Some(rate), _) => match chronicle.objective("sent_loss").filter(|sent| *sent < rate) {
-            Some(sent) => format!(
-                "{} of sent requests failed, {} with those not sent",
-                percent(sent),
-                percent(rate)
-            ),
-            None => format!("{} of all requests failed", percent(rate)),
-        },
+        (Some(rate), _) => {
+            match chronicle.value(ObjectiveKind::SentLoss).filter(|sent| *sent < rate) {
+                Some(sent) => format!(
+                    "{} of sent requests failed, {} with those not sent",
+                    percent(sent),
+                    percent(rate)
+                ),
+                None => format!("{} of all requests failed", percent(rate)),
+            }
+        }
     };
-    match chronicle.objective("duplicate_writes") {
+    match chronicle.value(ObjectiveKind::DuplicateWrites) {
         Some(share) => format!("{errors} ({} executed a write twice)", percent(share)),
         None => errors,
     }
@@ -136,8 +139,8 @@ fn errors(chronicle: &Chronicle) -> String {
 /// The fault that cost clients the most requests, and its time to restore service.
 fn worst(chronicle: &Chronicle) -> Option<(&Episode, f64)> {
     // An outage of the callers of a service need not reach the clients.
-    let is_affected = |name| chronicle.objective(name).is_some_and(|share| share > 0.0);
-    if !is_affected("client_loss") && !is_affected("degraded") {
+    let is_affected = |kind| chronicle.value(kind).is_some_and(|share| share > 0.0);
+    if !is_affected(ObjectiveKind::ClientLoss) && !is_affected(ObjectiveKind::Degraded) {
         return None;
     }
     // Older results know only the length of the outage.

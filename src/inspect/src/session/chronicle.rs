@@ -5,15 +5,13 @@ use std::sync::Arc;
 
 use hms_inputs::{InputError, Inputs};
 use hms_machine::{AgentId, Instant, NodeId, ServiceId};
-use hms_results::plots;
 use hms_results::reasons::{self, NamedReason};
-use hms_results::replay;
-use hms_results::{Columns, Results, ResultsError, Table, frame};
+use hms_results::{Columns, Results, ResultsError, Table, frame, plots, replay};
 use hms_sim::cluster::topology::Topology;
 use hms_sim::faults::{FaultId, Schedule, Victims};
 use hms_sim::services::placement::Placement;
 use hms_sim::world::Traffic;
-use hms_trial::{DEFINITIONS, Definition, Objective, Outcome, TraceRow};
+use hms_trial::{DEFINITIONS, Definition, Objective, ObjectiveKind, Outcome, TraceRow};
 use polars::prelude::DataFrame;
 use thiserror::Error;
 
@@ -248,10 +246,12 @@ impl Chronicle {
 
     /// The value of an objective.
     pub fn objective(&self, name: &str) -> Option<f64> {
-        self.objectives
-            .iter()
-            .find(|objective| objective.definition.name == name)
-            .and_then(|objective| objective.value)
+        self.value(ObjectiveKind::named(name)?)
+    }
+
+    /// The value of an objective; `None` if the run gave nothing to measure.
+    pub fn value(&self, kind: ObjectiveKind) -> Option<f64> {
+        self.objectives.iter().find(|objective| objective.definition.kind == kind)?.value
     }
 }
 

@@ -118,7 +118,7 @@ impl Reader<'_> {
         let bounds: Vec<(&str, f64)> =
             STANDING.into_iter().chain([(CLIENTS, 0.0), (DUPLICATES, 0.0)]).collect();
         let mut all: Vec<&str> = bounds.iter().map(|(name, _)| *name).collect();
-        let shared = limits::Constraint::ALL.map(|limit| limit.columns()[0]);
+        let shared = limits::Constraint::ALL.map(|limit| limit.objectives()[0].name());
         all.extend(shared.into_iter().filter(|name| bounds.iter().all(|bound| bound.0 != *name)));
         for (position, name) in file.unconstrained.iter().enumerate() {
             if !all.contains(&name.get_ref().as_str()) {

@@ -6,6 +6,7 @@ use hms_machine::statistics::mean;
 use hms_study::objectives::place;
 use hms_study::outcomes::Impact;
 use hms_study::trials::Measured;
+use hms_trial::ObjectiveKind;
 use serde::{Deserialize, Serialize};
 
 /// The figures of a trial, or their means over several.
@@ -82,30 +83,30 @@ pub struct Healing {
 impl Figures {
     /// Reads them from the objectives of a trial, without any losses.
     pub(crate) fn of(objectives: &[Option<f64>]) -> Figures {
-        let value = |name: &str| objectives[place(name).expect("the objective is defined")];
+        let value = |kind: ObjectiveKind| objectives[kind.index()];
         Figures {
-            error_rate: value("client_loss").unwrap_or(0.0),
-            fallback_rate: value("degraded").unwrap_or(0.0),
-            async_error_rate: value("async_loss").unwrap_or(0.0),
-            latency_p99: value("latency_all_p99").unwrap_or(0.0),
-            latency_p50: value("latency_p50").unwrap_or(0.0),
-            attempts_per_request: value("attempts_per_request").unwrap_or(1.0),
-            wasted_work: value("wasted_work").unwrap_or(0.0),
-            replica_seconds: value("replica_seconds").unwrap_or(0.0),
-            slos_met: value("slos_kept").unwrap_or(1.0),
-            slo_excess: value("slo_excess").unwrap_or(0.0),
-            duplicate_writes: value("duplicate_writes"),
-            latency_all_p50: value("latency_all_p50").unwrap_or(0.0),
+            error_rate: value(ObjectiveKind::ClientLoss).unwrap_or(0.0),
+            fallback_rate: value(ObjectiveKind::Degraded).unwrap_or(0.0),
+            async_error_rate: value(ObjectiveKind::AsyncLoss).unwrap_or(0.0),
+            latency_p99: value(ObjectiveKind::LatencyAllP99).unwrap_or(0.0),
+            latency_p50: value(ObjectiveKind::LatencyP50).unwrap_or(0.0),
+            attempts_per_request: value(ObjectiveKind::AttemptsPerRequest).unwrap_or(1.0),
+            wasted_work: value(ObjectiveKind::WastedWork).unwrap_or(0.0),
+            replica_seconds: value(ObjectiveKind::ReplicaSeconds).unwrap_or(0.0),
+            slos_met: value(ObjectiveKind::SlosKept).unwrap_or(1.0),
+            slo_excess: value(ObjectiveKind::SloExcess).unwrap_or(0.0),
+            duplicate_writes: value(ObjectiveKind::DuplicateWrites),
+            latency_all_p50: value(ObjectiveKind::LatencyAllP50).unwrap_or(0.0),
             healing: Some(Healing {
-                time_to_restore: value("restore_mean"),
-                time_to_detect: value("detection_mean"),
-                time_to_suspect: value("suspicion_mean"),
-                false_alarms: value("false_alarms").unwrap_or(0.0),
-                recoveries: value("restarts").unwrap_or(0.0),
-                needless_recoveries: value("needless_recoveries"),
-                overhead: value("overhead_cpu").unwrap_or(0.0),
-                state_lost: value("state_lost").unwrap_or(0.0),
-                started_twice: value("started_twice").unwrap_or(0.0),
+                time_to_restore: value(ObjectiveKind::RestoreMean),
+                time_to_detect: value(ObjectiveKind::DetectionMean),
+                time_to_suspect: value(ObjectiveKind::SuspicionMean),
+                false_alarms: value(ObjectiveKind::FalseAlarms).unwrap_or(0.0),
+                recoveries: value(ObjectiveKind::Restarts).unwrap_or(0.0),
+                needless_recoveries: value(ObjectiveKind::NeedlessRecoveries),
+                overhead: value(ObjectiveKind::OverheadCpu).unwrap_or(0.0),
+                state_lost: value(ObjectiveKind::StateLost).unwrap_or(0.0),
+                started_twice: value(ObjectiveKind::StartedTwice).unwrap_or(0.0),
             }),
             losses: Vec::new(),
             measurements: Vec::new(),

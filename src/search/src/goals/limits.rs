@@ -1,5 +1,6 @@
 //! The constraints that every search has.
 
+use hms_trial::ObjectiveKind;
 use serde::{Deserialize, Serialize};
 
 use super::figures::Figures;
@@ -63,22 +64,22 @@ impl Constraint {
     ];
 
     /// The objectives of a trial that it limits, its own first.
-    pub(crate) fn columns(self) -> &'static [&'static str] {
+    pub(crate) fn objectives(self) -> &'static [ObjectiveKind] {
         match self {
-            Constraint::ErrorRate => &["client_loss"],
-            Constraint::FullResponses => &["degraded", "client_loss"],
-            Constraint::AsyncCalls => &["async_loss"],
-            Constraint::MissedSlos => &["slos_kept"],
-            Constraint::MedianLatency => &["latency_all_p50"],
-            Constraint::TailLatency => &["latency_all_p99"],
-            Constraint::Attempts => &["attempts_per_request"],
-            Constraint::Replicas => &["replica_seconds"],
-            Constraint::DuplicateWrites => &["duplicate_writes"],
-            Constraint::FalseAlarms => &["false_alarms", "false_positives"],
-            Constraint::Recoveries => &["restarts"],
-            Constraint::Overhead => &["overhead_cpu"],
-            Constraint::StateLost => &["state_lost"],
-            Constraint::StartedTwice => &["started_twice"],
+            Constraint::ErrorRate => &[ObjectiveKind::ClientLoss],
+            Constraint::FullResponses => &[ObjectiveKind::Degraded, ObjectiveKind::ClientLoss],
+            Constraint::AsyncCalls => &[ObjectiveKind::AsyncLoss],
+            Constraint::MissedSlos => &[ObjectiveKind::SlosKept],
+            Constraint::MedianLatency => &[ObjectiveKind::LatencyAllP50],
+            Constraint::TailLatency => &[ObjectiveKind::LatencyAllP99],
+            Constraint::Attempts => &[ObjectiveKind::AttemptsPerRequest],
+            Constraint::Replicas => &[ObjectiveKind::ReplicaSeconds],
+            Constraint::DuplicateWrites => &[ObjectiveKind::DuplicateWrites],
+            Constraint::FalseAlarms => &[ObjectiveKind::FalseAlarms, ObjectiveKind::FalsePositives],
+            Constraint::Recoveries => &[ObjectiveKind::Restarts],
+            Constraint::Overhead => &[ObjectiveKind::OverheadCpu],
+            Constraint::StateLost => &[ObjectiveKind::StateLost],
+            Constraint::StartedTwice => &[ObjectiveKind::StartedTwice],
         }
     }
 

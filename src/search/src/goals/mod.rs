@@ -21,7 +21,7 @@ use hms_machine::statistics::mean;
 use hms_study::objectives::{assumed, loss};
 use hms_study::outcomes::difference::Question;
 use hms_study::trials::Measured;
-use hms_trial::{DEFINITIONS, Definition, Unit};
+use hms_trial::{DEFINITIONS, Definition, ObjectiveKind, Unit};
 
 /// A sum of losses with weights, over seeds; a single objective has one part of weight 1.
 #[derive(Clone, Debug, PartialEq)]
@@ -95,18 +95,22 @@ pub struct Goals {
 }
 
 /// The share of their requests that clients lose: the first concern of every search.
-pub(crate) const CLIENTS: &str = "client_loss";
+pub(crate) const CLIENTS: &str = ObjectiveKind::ClientLoss.name();
 
 /// No candidate may have more of these than the baseline on the same seeds, unless a campaign
 /// removes the constraint by name: acknowledged state that is lost, agents that ran twice, failures
 /// that recovery or overload has spread, and, with an allowance of one request in a thousand,
 /// fallback responses, because clients gain nothing from a cached or default response when the real
 /// one was available.
-pub(crate) const STANDING: [(&str, f64); 4] =
-    [("state_lost", 0.0), ("started_twice", 0.0), ("cascades", 0.0), ("degraded", 0.001)];
+pub(crate) const STANDING: [(&str, f64); 4] = [
+    (ObjectiveKind::StateLost.name(), 0.0),
+    (ObjectiveKind::StartedTwice.name(), 0.0),
+    (ObjectiveKind::Cascades.name(), 0.0),
+    (ObjectiveKind::Degraded.name(), 0.001),
+];
 
 /// The objective on which a search has such a constraint too, if its scenarios have writes.
-pub(crate) const DUPLICATES: &str = "duplicate_writes";
+pub(crate) const DUPLICATES: &str = ObjectiveKind::DuplicateWrites.name();
 
 /// The unit of a [`Target::relative`] loss.
 pub(crate) const RELATIVE_UNIT: &str = "times the least known";

@@ -3,7 +3,7 @@
 use hms_machine::format::compact;
 use hms_study::objectives::{self, MAIN, place};
 use hms_study::units::{percent, time_text};
-use hms_trial::Unit;
+use hms_trial::{ObjectiveKind, Unit};
 use serde::{Deserialize, Serialize};
 
 use super::evaluator::noticeable;
@@ -25,7 +25,7 @@ pub struct Objective(pub(crate) Target);
 impl Objective {
     /// The objective with this key or column. A hyphen may stand for an underscore.
     pub fn named(name: &str) -> Option<Objective> {
-        Some(Objective(Target::single(place(objectives::named(name)?.name)?)))
+        Some(objectives::named(name)?.kind.into())
     }
 
     /// An objective as a folder names it, which may be a campaign's tail or cost. That serves for
@@ -46,17 +46,22 @@ impl Objective {
 
     /// The error rate of clients.
     pub fn error_rate() -> Objective {
-        Objective::named(MAIN[0].0).expect("the objective is defined")
+        ObjectiveKind::ClientLoss.into()
     }
 
     /// By how much the scenario's SLOs are missed.
     pub fn slo_excess() -> Objective {
-        Objective::named(SLO_EXCESS.0).expect("the objective is defined")
+        ObjectiveKind::SloExcess.into()
     }
 
     /// Its name in flags and JSON.
     pub fn key(&self) -> &str {
         self.names().map_or(self.column(), |(key, ..)| key)
+    }
+
+    /// The objective of a trial whose mean it is; `None` for a campaign's tail or cost.
+    pub fn kind(&self) -> Option<ObjectiveKind> {
+        ObjectiveKind::named(self.column())
     }
 
     /// Its name in result tables.
@@ -124,6 +129,12 @@ impl Objective {
         MAIN.into_iter()
             .chain([SLO_EXCESS])
             .find(|(_, column, _)| *column == self.column() && !self.0.relative)
+    }
+}
+
+impl From<ObjectiveKind> for Objective {
+    fn from(kind: ObjectiveKind) -> Objective {
+        Objective(Target::single(kind.index()))
     }
 }
 

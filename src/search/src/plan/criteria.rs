@@ -6,7 +6,7 @@ use hms_inputs::Inputs;
 use hms_scenario::model::Scenario;
 use hms_study::noticed::{Noticed, RESTORE_MEAN};
 use hms_study::outcomes::{Figure, Reading};
-use hms_trial::DEFINITIONS;
+use hms_trial::{DEFINITIONS, ObjectiveKind};
 
 use super::conditions::Condition;
 use crate::campaign::SearchCampaign;
@@ -173,8 +173,9 @@ impl Criteria {
             matches!(cost, TailLatency | Attempts | Replicas | FalseAlarms | Recoveries | Overhead);
         let mut parts = self.objectives.iter().flat_map(|objective| &objective.0.parts);
         let is_objective =
-            is_tradable && parts.any(|(part, _)| DEFINITIONS[*part].name == cost.columns()[0]);
-        is_objective || self.lifted.iter().any(|name| cost.columns().contains(&name.as_str()))
+            is_tradable && parts.any(|(part, _)| *part == cost.objectives()[0].index());
+        let mut lifted = self.lifted.iter().filter_map(|name| ObjectiveKind::named(name));
+        is_objective || lifted.any(|kind| cost.objectives().contains(&kind))
     }
 
     /// Whether the user has accepted that a figure rises in a condition. A campaign's own limits hold

@@ -24,6 +24,7 @@ use hms_inputs::input_files::StackSource;
 use hms_inputs::{InputError, Inputs};
 use hms_machine::Seed;
 use hms_study::remedies::Remedy;
+use hms_trial::ObjectiveKind;
 
 use self::change::StoredChange;
 use self::conditions::{Condition, Conditions, conditions_of};
@@ -123,7 +124,8 @@ impl SearchPlan {
             });
         }
         // `goodput_kept` is read off the whole course of a run, so no run may end early.
-        let needs_whole = objectives.iter().any(|objective| objective.column() == "goodput_kept");
+        let needs_whole =
+            objectives.iter().any(|objective| objective.kind() == Some(ObjectiveKind::GoodputKept));
         let sizes =
             if request.full_size || needs_whole { Sizes::default() } else { Sizes::of(inputs) };
         let has_episodes = scenario.episodes.is_some();

@@ -7,6 +7,7 @@ use hms_inputs::Inputs;
 use hms_inputs::effects::no_effect;
 use hms_inputs::shell::quoted;
 use hms_settings::{Key, Setting};
+use hms_trial::ObjectiveKind;
 use serde::{Deserialize, Serialize};
 
 use crate::campaign::file;
@@ -178,7 +179,9 @@ fn adds_replicas_by_default(inputs: &Inputs, objectives: &[Objective]) -> bool {
     if inputs.scenario().episodes.is_some() {
         // The gain of more replicas would hide that of every setting, so the result offers them as
         // a second answer, unless the user asks what they buy.
-        return objectives.iter().any(|objective| objective.key() == "replica_seconds");
+        return objectives
+            .iter()
+            .any(|objective| objective.kind() == Some(ObjectiveKind::ReplicaSeconds));
     }
     objectives.is_empty()
         || objectives.iter().any(|objective| WITH_REPLICAS.contains(&objective.key()))

@@ -14,6 +14,7 @@
 //! `tests/manual.rs` show.
 
 use hms_study::outcomes::FALLBACK_PRICE;
+use hms_trial::ObjectiveKind;
 
 use crate::goals::figures::Figures;
 use crate::goals::limits::Constraint;
@@ -132,9 +133,11 @@ impl Scoring {
         let gains = self.criteria.objectives.iter().enumerate().map(|(at, objective)| {
             let unit = self.unit.loss(at).abs().max(objective.least_unit());
             let gain = (baseline.loss(at) - candidate.loss(at)) / unit;
-            match objective.key() {
-                "error_rate" => fewer_errors,
-                "slo_excess" => (1.0 - ERROR_RATE_WEIGHT) * gain + ERROR_RATE_WEIGHT * fewer_errors,
+            match objective.kind() {
+                Some(ObjectiveKind::ClientLoss) if !objective.0.relative => fewer_errors,
+                Some(ObjectiveKind::SloExcess) => {
+                    (1.0 - ERROR_RATE_WEIGHT) * gain + ERROR_RATE_WEIGHT * fewer_errors
+                }
                 _ => gain,
             }
         });

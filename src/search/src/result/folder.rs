@@ -7,6 +7,7 @@ use std::path::Path;
 use hms_evolve::proof::bootstrap::Interval;
 use hms_inputs::Inputs;
 use hms_results::Columns;
+use hms_trial::ObjectiveKind;
 use serde::Deserialize;
 
 use super::files::RESULT_FILE;
@@ -226,8 +227,8 @@ impl History {
         let generation = history.number("generation")?;
         let seeds = history.number("replicates")?;
         let dismissed = history.number("dismissed")?;
-        let error_rates = history.number("client_loss")?;
-        let latencies = history.number("latency_all_p99")?;
+        let error_rates = history.number(ObjectiveKind::ClientLoss.name())?;
+        let latencies = history.number(ObjectiveKind::LatencyAllP99.name())?;
         let overrides = history.text("overrides")?;
         let texts = history.text("text").unwrap_or(overrides);
         let trials_at = |row: usize| {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use hms_results::{ResultsError, Role};
+use hms_trial::ObjectiveKind;
 
 use super::columns as stated;
 use super::verdict_tables::INTERVAL_HELP;
@@ -161,20 +162,20 @@ fn add_candidates(
     }
     // Readers find the objectives of a campaign by their role.
     frame.role.take_if(|_| plan.campaign().is_some());
-    let mut add = |name: &str, figure: fn(&Figures) -> f64| {
-        let known = hms_study::presets::objective(name).expect("the objective is defined");
-        frame.numbers(name, known.unit.symbol(), known.help, |row| figures(row).map(figure));
+    let mut add = |kind: ObjectiveKind, figure: fn(&Figures) -> f64| {
+        let known = kind.definition();
+        frame.numbers(known.name, known.unit.symbol(), known.help, |row| figures(row).map(figure));
     };
-    add("client_loss", |figures| figures.error_rate);
-    add("attempts_per_request", |figures| figures.attempts_per_request);
-    add("latency_all_p99", |figures| figures.latency_p99);
-    add("wasted_work", |figures| figures.wasted_work);
-    add("replica_seconds", |figures| figures.replica_seconds);
+    add(ObjectiveKind::ClientLoss, |figures| figures.error_rate);
+    add(ObjectiveKind::AttemptsPerRequest, |figures| figures.attempts_per_request);
+    add(ObjectiveKind::LatencyAllP99, |figures| figures.latency_p99);
+    add(ObjectiveKind::WastedWork, |figures| figures.wasted_work);
+    add(ObjectiveKind::ReplicaSeconds, |figures| figures.replica_seconds);
     if plan.inputs().scenario().has_writes() {
-        add("duplicate_writes", |figures| figures.duplicate_writes.unwrap_or(0.0));
+        add(ObjectiveKind::DuplicateWrites, |figures| figures.duplicate_writes.unwrap_or(0.0));
     }
     if (0..rows.len()).filter_map(figures).any(|figures| figures.healing.is_some()) {
-        add("overhead_cpu", |figures| figures.healing.unwrap_or_default().overhead);
+        add(ObjectiveKind::OverheadCpu, |figures| figures.healing.unwrap_or_default().overhead);
     }
     frame.role = None;
     frame.counts("changes", "Number of its changes.", |row| Some(rows[row].0.len() as u64));

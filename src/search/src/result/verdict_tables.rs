@@ -4,6 +4,7 @@ use std::path::Path;
 
 use hms_inputs::parameters::number;
 use hms_results::ResultsError;
+use hms_trial::ObjectiveKind;
 
 use crate::goals::figures::Figures;
 use crate::goals::objective::Objective;
@@ -27,20 +28,20 @@ pub(super) const HELD_OUT: &str = "held_out";
 /// The figures of the verdict besides its objectives, by their columns in other tables.
 type Reader = fn(&Figures) -> Option<f64>;
 const FIGURES: [(&str, Reader); 14] = [
-    ("client_loss", |figures| Some(figures.error_rate)),
-    ("degraded", |figures| Some(figures.fallback_rate)),
-    ("async_loss", |figures| Some(figures.async_error_rate)),
-    ("duplicate_writes", |figures| figures.duplicate_writes),
-    ("latency_p50", |figures| Some(figures.latency_p50)),
-    ("latency_all_p99", |figures| Some(figures.latency_p99)),
-    ("attempts_per_request", |figures| Some(figures.attempts_per_request)),
-    ("wasted_work", |figures| Some(figures.wasted_work)),
-    ("replica_seconds", |figures| Some(figures.replica_seconds)),
-    ("restore_mean", |figures| figures.healing?.time_to_restore),
-    ("detection_mean", |figures| figures.healing?.time_to_detect),
-    ("false_alarms", |figures| Some(figures.healing?.false_alarms)),
-    ("restarts", |figures| Some(figures.healing?.recoveries)),
-    ("overhead_cpu", |figures| Some(figures.healing?.overhead)),
+    (ObjectiveKind::ClientLoss.name(), |figures| Some(figures.error_rate)),
+    (ObjectiveKind::Degraded.name(), |figures| Some(figures.fallback_rate)),
+    (ObjectiveKind::AsyncLoss.name(), |figures| Some(figures.async_error_rate)),
+    (ObjectiveKind::DuplicateWrites.name(), |figures| figures.duplicate_writes),
+    (ObjectiveKind::LatencyP50.name(), |figures| Some(figures.latency_p50)),
+    (ObjectiveKind::LatencyAllP99.name(), |figures| Some(figures.latency_p99)),
+    (ObjectiveKind::AttemptsPerRequest.name(), |figures| Some(figures.attempts_per_request)),
+    (ObjectiveKind::WastedWork.name(), |figures| Some(figures.wasted_work)),
+    (ObjectiveKind::ReplicaSeconds.name(), |figures| Some(figures.replica_seconds)),
+    (ObjectiveKind::RestoreMean.name(), |figures| figures.healing?.time_to_restore),
+    (ObjectiveKind::DetectionMean.name(), |figures| figures.healing?.time_to_detect),
+    (ObjectiveKind::FalseAlarms.name(), |figures| Some(figures.healing?.false_alarms)),
+    (ObjectiveKind::Restarts.name(), |figures| Some(figures.healing?.recoveries)),
+    (ObjectiveKind::OverheadCpu.name(), |figures| Some(figures.healing?.overhead)),
 ];
 
 /// One figure of one stack.

@@ -1,5 +1,7 @@
 //! Runs generations until the search ends, which it does in the last phase.
 
+use hms_trial::ObjectiveKind;
+
 use super::evolve::{Search, SearchEnd};
 use super::{Phase, Run, SearchProgress};
 use crate::goals::objective::Objective;
@@ -86,8 +88,10 @@ impl Run<'_> {
             [unit.loss(0), last.best[0]].map(|loss| objective.text(objective.value(loss)));
         let text = format!("{} {before} → {after}", objective.phrase());
         let generation = self.search.generation() + 1;
-        let counts_errors =
-            criteria.objectives.iter().any(|objective| objective.column() == "client_loss");
+        let counts_errors = criteria
+            .objectives
+            .iter()
+            .any(|objective| objective.kind() == Some(ObjectiveKind::ClientLoss));
         let nothing_fails = generation == 1
             && counts_errors
             && unit.error_rate == 0.0

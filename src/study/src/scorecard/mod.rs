@@ -19,24 +19,22 @@ mod whole;
 
 use std::borrow::Cow;
 
+pub use bound::LowerBound;
+use figures::{FIGURES, Figure, REPAIRABLE, UNDETECTED_HARM};
 use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_scenario::model::Scenario;
 use hms_sim::kernel::RunError;
-use hms_trial::Detail;
-use hms_trial::RestoreSummary;
+use hms_trial::{Detail, ObjectiveKind, RestoreSummary};
+use optimization::Optimized;
+use reading::Read;
+use sample::Sample;
 use serde::Serialize;
 use thiserror::Error;
 
 use crate::runner::Runner;
 use crate::statistics::{CONFIDENCE, estimate};
 use crate::verdict::{Target, TargetStatus, judge_mean};
-use figures::{FIGURES, Figure, REPAIRABLE, UNDETECTED_HARM};
-use optimization::Optimized;
-use reading::Read;
-use sample::Sample;
-
-pub use bound::LowerBound;
 
 /// The target for an objective of a single run.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -66,7 +64,7 @@ impl Promised {
 
 /// The target of an objective; none if there is none. For a single run it is only an indication:
 /// the target is for many runs, and includes censored times.
-pub fn promised(objective: &str) -> Option<Promised> {
+pub fn promised(objective: ObjectiveKind) -> Option<Promised> {
     let figure = FIGURES.iter().find(|figure| figure.objective == Some(objective))?;
     Some(Promised { id: figure.id, target: figure.target, unit: figure.unit })
 }
@@ -262,7 +260,8 @@ const OWN: &str = "SLO";
 /// A row for each objective that the scenario sets, judged by its mean over these runs of it.
 fn own(scenario: &Scenario, runs: &[Sample], several: bool) -> Vec<Row> {
     let one = |(place, slo): (usize, &hms_scenario::model::Slo)| {
-        let (limit, unit) = (slo.goal.limit(), if slo.goal.is_least() { "" } else { " s" });
+        let limit = slo.goal.limit();
+        let unit = if slo.goal.is_least() { "" } else { " s" };
         let target =
             if slo.goal.is_least() { Target::AtLeast(limit) } else { Target::AtMost(limit) };
         let values: Vec<f64> = runs.iter().filter_map(|run| run.slos[place]).collect();
@@ -449,13 +448,13 @@ mod tests {
                 "{name}"
             );
         }
-        let detection = promised("detection_p99").unwrap();
+        let detection = promised(ObjectiveKind::DetectionP99).unwrap();
         assert_eq!(
             (detection.id, detection.text(), detection.limit()),
             ("HM-S1", "< 1 s".to_owned(), 1.0)
         );
         assert!(detection.is_met_by(0.9) && !detection.is_met_by(1.0));
-        assert_eq!(promised("goodput"), None);
+        assert_eq!(promised(ObjectiveKind::Goodput), None);
     }
 
     #[test]

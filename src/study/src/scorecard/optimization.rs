@@ -6,7 +6,7 @@ use hms_machine::change::Notice;
 use hms_sim::kernel::RunError;
 use hms_trial::checkers::changes::Adaptation;
 use hms_trial::planner::{Twin, search};
-use hms_trial::{Outcome, Trial};
+use hms_trial::{ObjectiveKind, Outcome, Trial};
 
 use super::figures::Figure;
 use super::reading::Reading;
@@ -89,20 +89,22 @@ impl Optimized {
         fixed.stack.optimizer.enabled = false;
         let fixed = fixed.run_watched(&mut |_| watch())?;
         let losses = fixed
-            .objective("client_loss")
+            .value(ObjectiveKind::ClientLoss)
             .filter(|loss| *loss > 0.0)
-            .zip(outcome.objective("client_loss"));
+            .zip(outcome.value(ObjectiveKind::ClientLoss));
         let generations = f64::from(optimizer.generations);
         // Conditions that needed no step would flatter the mean.
         let later: Vec<&Adaptation> =
-            changes.adaptations.iter().skip(1).filter(|one| one.steps > 0).collect();
-        let plans: usize =
-            later.iter().map(|one| one.losses.len() - usize::from(one.has_converged)).sum();
+            changes.adaptations.iter().skip(1).filter(|adaptation| adaptation.steps > 0).collect();
+        let plans: usize = later
+            .iter()
+            .map(|adaptation| adaptation.losses.len() - usize::from(adaptation.has_converged))
+            .sum();
         Ok(Optimized {
             convergence: changes
                 .adaptations
                 .iter()
-                .map(|one| one.losses.len() as f64 * generations)
+                .map(|adaptation| adaptation.losses.len() as f64 * generations)
                 .reduce(f64::max),
             engine: engine_share(trial, outcome),
             gain: losses.map(|(fixed, optimized)| 1.0 - optimized / fixed),
@@ -119,7 +121,8 @@ fn engine_share(trial: &Trial, outcome: &Outcome) -> Option<f64> {
         _ => None,
     })?;
     let twin = Twin::new(&trial.scenario, request, trial.stack.optimizer.horizon);
-    let (began, mut simulating) = (Instant::now(), Duration::ZERO);
+    let began = Instant::now();
+    let mut simulating = Duration::ZERO;
     search(&trial.stack, request, trial.seed, &mut |candidate, seed| {
         let began = Instant::now();
         let losses = twin.losses(candidate, seed);

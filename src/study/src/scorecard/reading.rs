@@ -163,7 +163,7 @@ fn share_judged(
     let by_cases = by_cases.map(|more| (seeds as f64 * more).ceil() as u64);
     let seeds_needed = match by_runs {
         Some(Judged { verdict: TargetStatus::Inconclusive, seeds_needed }) => {
-            by_cases.zip(seeds_needed).map(|(one, other)| one.max(other))
+            by_cases.zip(seeds_needed).map(|(for_count, for_width)| for_count.max(for_width))
         }
         Some(_) | None => by_cases,
     };

@@ -75,10 +75,12 @@ pub(super) struct Sample {
 
 impl Sample {
     pub(super) fn new(outcome: &Outcome, scenario: &Scenario, seed: Seed) -> Sample {
-        let (run, blockers) = (&scenario.run, Blockers::new(&scenario.cluster, outcome));
+        let run = &scenario.run;
+        let blockers = Blockers::new(&scenario.cluster, outcome);
         let length = run.duration;
         let findings = &outcome.findings;
-        let (detectors, overhead) = (&findings.detectors, &findings.overhead);
+        let detectors = &findings.detectors;
+        let overhead = &findings.overhead;
         let incidents = || outcome.incidents.iter().filter(|incident| incident.is_judged(run));
         let noticed = |incident: &Incident| incident.detection_or_worst(length);
         let recovery = |incident: &Incident| incident.service_recovery_or_worst(length);

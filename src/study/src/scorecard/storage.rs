@@ -39,7 +39,8 @@ fn hour(number: u64) -> Instant {
 /// The rows for a configuration. Those of metrics do not depend on their switch.
 pub(super) fn rows(stack: &Configuration) -> Vec<Row> {
     let filled = Filled::new(&stack.metrics);
-    let (quick, asked) = (filled.quick_share(), (ROUNDS * QUERIES.len() as u64) as f64);
+    let quick = filled.quick_share();
+    let asked = (ROUNDS * QUERIES.len() as u64) as f64;
     let row = |id, names: Names, target: Target, unit, value: f64, interval: Option<(f64, f64)>| {
         let (low, high) = interval.unwrap_or((value, value));
         let verdict = judge(value, Some((low, high)), target, 1).verdict;
@@ -59,8 +60,8 @@ pub(super) fn rows(stack: &Configuration) -> Vec<Row> {
             missed_seeds: Vec::new(),
         }
     };
-    let (history, error) =
-        (history_days(&stack.history), Target::AtMost(MetricsConfiguration::default().error));
+    let history = history_days(&stack.history);
+    let error = Target::AtMost(MetricsConfiguration::default().error);
     let interval = Some(wilson(quick, asked));
     vec![
         row(
@@ -128,8 +129,8 @@ impl Filled {
     fn new(configuration: &MetricsConfiguration) -> Filled {
         let mut store =
             Store::new(configuration.store()).expect("the settings of a node are valid");
-        let (mut registry, mut collector) =
-            (Registry::new(EACH, configuration.precision()), Collector::new(3 * EACH));
+        let mut registry = Registry::new(EACH, configuration.precision());
+        let mut collector = Collector::new(3 * EACH);
         let mut register = |labels: &[(&str, &str)]| -> Result<_, hms_metrics::RegistryError> {
             Ok((
                 registry.counter("calls_total", labels)?,

@@ -92,7 +92,8 @@ pub fn measure(
     let mut open: Vec<usize> = (0..parts.len()).collect();
     while !open.is_empty() && watch() {
         for &at in &open {
-            let ((part, inputs), done) = (&parts[at], samples[at].len());
+            let (part, inputs) = &parts[at];
+            let done = samples[at].len();
             let seeds = (2 * done).max(FIRST_SEEDS).min(seeds_max);
             if !watch() {
                 break;

@@ -116,7 +116,9 @@ impl StackSample {
 /// How often a half-open breaker opened again, per request of clients; `None` if no half-open test
 /// has ended.
 fn failed_tests(outcome: &Outcome) -> Option<f64> {
-    let (mut states, mut tests, mut failed) = (BTreeMap::new(), 0u64, 0u64);
+    let mut states = BTreeMap::new();
+    let mut tests = 0u64;
+    let mut failed = 0u64;
     for row in &outcome.recorder.trace {
         if let TraceKind::Stack { node, record: Record::Breaker { service, agent, state }, .. } =
             row.kind

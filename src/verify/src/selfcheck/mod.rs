@@ -13,13 +13,12 @@ mod closed_forms;
 
 use std::sync::Arc;
 
+use closed_forms::Queue;
 use hms_machine::Seed;
 use hms_sim::kernel::RunError;
 use hms_study::runner::Runner;
 use hms_study::statistics::{Estimate, estimate};
-use hms_trial::{Outcome, TraceHash, Trial, canary, parse_stack};
-
-use closed_forms::Queue;
+use hms_trial::{ObjectiveKind, Outcome, TraceHash, Trial, canary, parse_stack};
 
 /// Independent runs of each scenario.
 pub const REPLICATES: u64 = 16;
@@ -252,7 +251,7 @@ timeout = "500ms"
         expected: 1.0 - f64::powi(0.99, 100),
         is_share: true,
         half_width_max: 0.05,
-        read: |outcome| 1.0 - outcome.objective("availability").unwrap_or(f64::NAN),
+        read: |outcome| 1.0 - outcome.value(ObjectiveKind::Availability).unwrap_or(f64::NAN),
     }];
     World { name: "fan-out of 100", scenario: scenario.to_owned(), figures }
 }

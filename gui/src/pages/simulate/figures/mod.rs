@@ -10,6 +10,7 @@ use hms_results::Table;
 use hms_results::export::{self, Sheet};
 use hms_results::plots::{Chart, ChartCurve, Format, Kind};
 use hms_study::scorecard::{Promised, promised};
+use hms_trial::ObjectiveKind;
 
 use self::losses::losses;
 use self::objectives::{objectives, objectives_sheet};
@@ -51,10 +52,10 @@ impl Times {
     /// The objective with a target for these times.
     fn promised(self) -> Option<Promised> {
         match self {
-            Times::Outage => promised("client_outage_p95"),
-            Times::Notice => promised("detection_p99"),
+            Times::Outage => promised(ObjectiveKind::ClientOutageP95),
+            Times::Notice => promised(ObjectiveKind::DetectionP99),
             Times::Restore | Times::Recovery => None,
-            Times::Service => promised("service_recovery_p95"),
+            Times::Service => promised(ObjectiveKind::ServiceRecoveryP95),
         }
     }
 
@@ -81,20 +82,20 @@ pub(super) struct FiguresView {
 }
 
 /// Content of the tiles.
-const TILES: [&str; 13] = [
-    "restore_mean",
-    "restore_censored",
-    "client_loss",
-    "client_outage_p95",
-    "goodput",
-    "detection_p99",
-    "service_recovery_p95",
-    "recovered",
-    "first_attempt",
-    "false_alarms",
-    "false_positive_share",
-    "overhead_cpu",
-    "overhead_cpu_health",
+const TILES: [ObjectiveKind; 13] = [
+    ObjectiveKind::RestoreMean,
+    ObjectiveKind::RestoreCensored,
+    ObjectiveKind::ClientLoss,
+    ObjectiveKind::ClientOutageP95,
+    ObjectiveKind::Goodput,
+    ObjectiveKind::DetectionP99,
+    ObjectiveKind::ServiceRecoveryP95,
+    ObjectiveKind::Recovered,
+    ObjectiveKind::FirstAttempt,
+    ObjectiveKind::FalseAlarms,
+    ObjectiveKind::FalsePositiveShare,
+    ObjectiveKind::OverheadCpu,
+    ObjectiveKind::OverheadCpuHealth,
 ];
 
 impl FiguresView {
@@ -109,8 +110,8 @@ impl FiguresView {
         // Charts grow with the view.
         self.room = ui.available_height();
         egui::ScrollArea::vertical().auto_shrink(false).show(ui, |ui| {
-            let known = |name: &&str| {
-                chronicle.objectives.iter().find(|objective| objective.definition.name == *name)
+            let known = |kind: &ObjectiveKind| {
+                chronicle.objectives.iter().find(|objective| objective.definition.kind == *kind)
             };
             let slos = chronicle.inputs.scenario().slos.iter().zip(&chronicle.slos);
             let slo_tiles = slos.map(|(slo, value)| Tile::of_slo(slo, *value));

@@ -5,6 +5,7 @@ use hms_machine::statistics::mean;
 use hms_stack::Configuration;
 use hms_study::objectives::place;
 use hms_study::outcomes::{Cases, Occasion, Setback, Size, Stopped};
+use hms_trial::ObjectiveKind;
 
 use super::{Analysis, Analyst};
 use crate::alterations::{Alteration, SCENARIOS};
@@ -134,6 +135,11 @@ impl Analyst<'_> {
                 .unwrap_or(0.0)
         };
         let lost = measurements.iter().all(Result::is_ok).then(|| over(CLIENTS));
-        Ok(ScenarioResult { name: name.to_owned(), lost, state_lost: over("state_lost"), setback })
+        Ok(ScenarioResult {
+            name: name.to_owned(),
+            lost,
+            state_lost: over(ObjectiveKind::StateLost.name()),
+            setback,
+        })
     }
 }

@@ -4,6 +4,7 @@
 use hms_scenario::model::Scenario;
 use hms_settings::{Healing, Symptom};
 use hms_study::outcomes::Reading;
+use hms_trial::ObjectiveKind;
 
 use crate::genes::space::Gene;
 use crate::rating::scoring::Scoring;
@@ -39,12 +40,30 @@ impl Blame {
         for (objective, weight) in scoring.criteria.objectives.iter().zip(&scoring.weights) {
             let only =
                 |weakness: Healing| std::array::from_fn(|at| f64::from(at == weakness as usize));
-            let (calls, healing) = match objective.column().split('_').next() {
-                Some("detection" | "detected" | "suspicion") => (0.0, only(Healing::Detecting)),
-                Some("false" | "mistake" | "restarts" | "needless") => {
-                    (0.0, only(Healing::FalseAlarm))
-                }
-                Some("restore" | "recovery") => (CALLS_IN_RECOVERY, phases),
+            let (calls, healing) = match objective.kind() {
+                Some(
+                    ObjectiveKind::Detected
+                    | ObjectiveKind::DetectionP50
+                    | ObjectiveKind::DetectionP99
+                    | ObjectiveKind::DetectionMean
+                    | ObjectiveKind::SuspicionMean,
+                ) => (0.0, only(Healing::Detecting)),
+                Some(
+                    ObjectiveKind::FalseAlarms
+                    | ObjectiveKind::FalsePositives
+                    | ObjectiveKind::FalsePositiveShare
+                    | ObjectiveKind::Restarts
+                    | ObjectiveKind::MistakeDuration
+                    | ObjectiveKind::MistakeRecurrence
+                    | ObjectiveKind::NeedlessRecoveries,
+                ) => (0.0, only(Healing::FalseAlarm)),
+                Some(
+                    ObjectiveKind::RecoveryP50
+                    | ObjectiveKind::RecoveryP95
+                    | ObjectiveKind::RestoreMean
+                    | ObjectiveKind::RestoreP95
+                    | ObjectiveKind::RestoreCensored,
+                ) => (CALLS_IN_RECOVERY, phases),
                 _ => (1.0, phases),
             };
             blame.weight_of_calls += weight * calls;
