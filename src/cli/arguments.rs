@@ -69,7 +69,8 @@ impl Arguments {
 /// The layout of `hms --help`. clap has no headings for subcommands, so the groups are written out
 /// here.
 fn help_template(command: &clap::Command) -> String {
-    let (header, literal) = (STYLES.get_header(), STYLES.get_literal());
+    let header = STYLES.get_header();
+    let literal = STYLES.get_literal();
     let mut template = "{about-with-newline}\n{usage-heading} {usage}\n\n".to_owned();
     for (heading, names) in GROUPS {
         let _ = writeln!(template, "{header}{heading}:{header:#}");

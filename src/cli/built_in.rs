@@ -132,12 +132,12 @@ pub(crate) fn all(kind: Kind) -> impl Iterator<Item = BuiltIn> {
     FILES
         .iter()
         .map(|&(path, text)| BuiltIn { path, text })
-        .filter(move |one| one.kind() == Some(kind))
+        .filter(move |file| file.kind() == Some(kind))
 }
 
 /// The built-in file of this name.
 pub(crate) fn by_name(kind: Kind, name: &str) -> Option<BuiltIn> {
-    all(kind).find(|one| one.name() == name)
+    all(kind).find(|file| file.name() == name)
 }
 
 /// The built-in file at this path from the root of the repository.
@@ -316,8 +316,9 @@ fn unpack() -> io::Result<(TempDir, PathBuf)> {
     // Data that the user has imported are in the working folder, which takes the place of the
     // repository's.
     for (path, text) in FILES {
-        for own in
-            references(text).map(|name| target(path, name)).filter(|own| by_path(own).is_none())
+        for own in references(text)
+            .map(|name| target(path, name))
+            .filter(|referenced| by_path(referenced).is_none())
         {
             if Path::new(&own).is_file() {
                 fs::copy(&own, place(&own)?)?;
@@ -392,8 +393,8 @@ mod tests {
             names.sort_unstable();
             names.dedup();
             assert!(count > 0 && names.len() == count, "{kind:?}: {names:?}");
-            for one in all(kind) {
-                assert!(one.summary().len() > 20, "{}: `{}`", one.path, one.summary());
+            for file in all(kind) {
+                assert!(file.summary().len() > 20, "{}: `{}`", file.path, file.summary());
             }
         }
     }

@@ -125,7 +125,8 @@ pub(crate) fn one_run(campaign: &Campaign, place: usize, end: Option<&End>) -> S
 }
 
 fn size(campaign: &Campaign) -> String {
-    let (configurations, replicates) = (campaign.configurations.len(), campaign.replicates);
+    let configurations = campaign.configurations.len();
+    let replicates = campaign.replicates;
     format!(
         "{} × {} = {}",
         counted(configurations, "configuration"),
@@ -147,15 +148,15 @@ fn side_by_side(campaign: &Campaign, summary: &Summary) -> String {
     head.extend(campaign.objectives.iter().map(|objective| headed(objective)));
     head.extend(compares.then(|| format!("Δ {}", first.name)));
     // The scenario's SLOs are judged even if the campaign does not name them.
-    let own = objective(slos::SHARE_MET).filter(|own| {
-        summary.configurations.iter().any(|found| found.means[position(own)].is_some())
+    let own = objective(slos::SHARE_MET).filter(|share_met| {
+        summary.configurations.iter().any(|found| found.means[position(share_met)].is_some())
     });
     head.extend(own.map(|_| "SLOs".to_owned()));
     let width = head.len();
     table.load_style(NOTHING).set_header(head);
     for (rank, place) in summary.ranking.iter().enumerate() {
-        let (configuration, found) =
-            (&campaign.configurations[*place], &summary.configurations[*place]);
+        let configuration = &campaign.configurations[*place];
+        let found = &summary.configurations[*place];
         let best = rank == 0 && found.means[position(first)].is_some();
         let mut row = vec![if best { "*" } else { "" }.to_owned(), place.to_string()];
         row.extend(columns.cells(configuration));
@@ -167,7 +168,9 @@ fn side_by_side(campaign: &Campaign, summary: &Summary) -> String {
                 .map(|objective| mean(found.means[position(objective)], objective)),
         );
         row.extend(compares.then(|| difference(found.differences[position(first)], first)));
-        row.extend(own.map(|own| found.means[position(own)].map_or_else(String::new, slo_verdict)));
+        row.extend(own.map(|share_met| {
+            found.means[position(share_met)].map_or_else(String::new, slo_verdict)
+        }));
         table.add_row(row);
     }
     for column in texts..width {
@@ -298,7 +301,8 @@ fn scale(unit: Unit, largest: f64) -> (f64, &'static str) {
 /// `752.10 ± 0.87 ms`. Units other than those of time and ratio are in the column heading.
 fn measured(found: Estimate, unit: Unit, sign: &str) -> String {
     let (scale, name) = scale(unit, found.mean.max(found.half_width.unwrap_or(0.0)));
-    let (mean, half) = (found.mean * scale, found.half_width.map(|half| half * scale));
+    let mean = found.mean * scale;
+    let half = found.half_width.map(|half| half * scale);
     match half {
         Some(half) if half > 0.0 => {
             let digits = digits(half, 2);
@@ -364,10 +368,12 @@ impl<'a> Columns<'a> {
         let first = &campaign.configurations[0];
         // The settings of a case are represented by its name.
         let implied_by_case = |path: &&str| {
-            campaign.configurations.iter().all(|one| {
-                let same_case = campaign.configurations.iter().find(|other| other.case == one.case);
-                one.case.is_some()
-                    && same_case.is_some_and(|other| other.setting(path) == one.setting(path))
+            campaign.configurations.iter().all(|configuration| {
+                let same_case =
+                    campaign.configurations.iter().find(|other| other.case == configuration.case);
+                configuration.case.is_some()
+                    && same_case
+                        .is_some_and(|other| other.setting(path) == configuration.setting(path))
             })
         };
         Columns {

@@ -38,7 +38,8 @@ pub(crate) fn message(text: &str) {
 /// A text after a label, on lines of at most 100 characters unless a word is longer.
 pub(crate) fn wrapped(label: &str, words: &str) -> String {
     const WIDTH: usize = 100;
-    let (mut text, mut line) = (String::new(), label.to_owned());
+    let mut text = String::new();
+    let mut line = label.to_owned();
     for word in words.split(' ') {
         if line.chars().count() + 1 + word.chars().count() > WIDTH {
             text += &(std::mem::replace(&mut line, " ".repeat(label.len())) + "\n");

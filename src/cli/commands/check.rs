@@ -181,9 +181,10 @@ fn ineffective_settings(stack: &Configuration, scenarios: &[&Scenario]) -> Vec<S
                 .iter()
                 .any(|system| value_of(system.configuration(), name) == value_of(stack, name))
     };
-    let found =
-        changed_without_effect(stack, scenarios).into_iter().filter(|one| !is_inherited(one.name));
-    found.map(|one| format!("{} has no effect: {}", one.name, one.because)).collect()
+    let found = changed_without_effect(stack, scenarios)
+        .into_iter()
+        .filter(|setting| !is_inherited(setting.name));
+    found.map(|setting| format!("{} has no effect: {}", setting.name, setting.because)).collect()
 }
 
 /// The stack in a file, if it is a valid one. A pipe is left alone, since it can be read only once.
@@ -208,7 +209,8 @@ fn check(path: &Path, stacks: &[Configuration]) -> Result<FileReport, String> {
         }
         FileKind::Campaign => {
             let campaign = campaign::load(path).map_err(|error| error.to_string())?;
-            let (configurations, replicates) = (campaign.configurations.len(), campaign.replicates);
+            let configurations = campaign.configurations.len();
+            let replicates = campaign.replicates;
             let text = format!(
                 "{} {}: {configurations} configurations, {replicates} replicates",
                 kind.name(),
@@ -218,7 +220,8 @@ fn check(path: &Path, stacks: &[Configuration]) -> Result<FileReport, String> {
         }
         FileKind::Evolution => {
             let plan = hms_search::load(path).map_err(|error| error.to_string())?;
-            let (genes, objectives) = (plan.gene_count(), plan.goals.targets.len());
+            let genes = plan.gene_count();
+            let objectives = plan.goals.targets.len();
             let text = format!(
                 "{} {}: {genes} genes, {objectives} objectives, {} presets",
                 kind.name(),

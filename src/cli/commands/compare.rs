@@ -140,7 +140,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
     }
     if let Some(((scenario, seed), reason)) = found.failures.first() {
-        let (failed, pairs) = (found.failures.len(), found.pairs);
+        let failed = found.failures.len();
+        let pairs = found.pairs;
         return Err(Failure::TrialsFailed(format!(
             "a run failed in {failed} of {pairs} pairs: {scenario}, seed {}: {reason}",
             seed.0
@@ -295,8 +296,8 @@ fn text(outcome: &Outcome) -> String {
         let names: Vec<&str> = found
             .objectives
             .iter()
-            .filter(|one| one.better == wanted)
-            .map(|one| one.objective.name)
+            .filter(|compared| compared.better == wanted)
+            .map(|compared| compared.objective.name)
             .collect();
         if names.is_empty() { "nothing".to_owned() } else { names.join(", ") }
     };
@@ -326,11 +327,15 @@ fn text(outcome: &Outcome) -> String {
             .differences
             .iter()
             .take(DIFFERENCES_SHOWN)
-            .map(|one| one.name.len())
+            .map(|difference| difference.name.len())
             .max()
             .unwrap_or(0);
-        for one in found.differences.iter().take(DIFFERENCES_SHOWN) {
-            let _ = writeln!(text, "  {:width$}  {} → {}", one.name, one.first, one.second);
+        for difference in found.differences.iter().take(DIFFERENCES_SHOWN) {
+            let _ = writeln!(
+                text,
+                "  {:width$}  {} → {}",
+                difference.name, difference.first, difference.second
+            );
         }
         if found.differences.len() > DIFFERENCES_SHOWN {
             let _ = writeln!(
@@ -373,20 +378,24 @@ fn side_by_side(heading: &str, objectives: &[Compared]) -> String {
         "ahead",
         "better",
     ]);
-    for one in objectives {
-        let (first, second) = one.means.unzip();
-        let shown = one
+    for compared in objectives {
+        let (first, second) = compared.means.unzip();
+        let shown = compared
             .difference
-            .map_or_else(String::new, |interval| difference_of(interval, one.objective));
-        let p = if one.pairs == 0 { String::new() } else { format!("{:.4}", one.p_corrected) };
+            .map_or_else(String::new, |interval| difference_of(interval, compared.objective));
+        let p = if compared.pairs == 0 {
+            String::new()
+        } else {
+            format!("{:.4}", compared.p_corrected)
+        };
         table.add_row([
-            headed(one.objective).replace('\n', ", "),
-            mean(first, one.objective),
-            mean(second, one.objective),
+            headed(compared.objective).replace('\n', ", "),
+            mean(first, compared.objective),
+            mean(second, compared.objective),
             shown,
             p,
-            format!("{}:{}", one.ahead.0, one.ahead.1),
-            verdict(one),
+            format!("{}:{}", compared.ahead.0, compared.ahead.1),
+            verdict(compared),
         ]);
     }
     for column in 1..6 {
@@ -397,8 +406,8 @@ fn side_by_side(heading: &str, objectives: &[Compared]) -> String {
     table.trim_fmt()
 }
 
-fn verdict(one: &Compared) -> String {
-    let alone = match one.alone {
+fn verdict(compared: &Compared) -> String {
+    let alone = match compared.alone {
         (0, 0) => String::new(),
         (first, 0) => format!(" (only the first has a value in {first} pairs)"),
         (0, second) => format!(" (only the second has a value in {second} pairs)"),
@@ -406,12 +415,12 @@ fn verdict(one: &Compared) -> String {
             format!(" (only the first has a value in {first} pairs, only the second in {second})")
         }
     };
-    let verdict = match one.better {
+    let verdict = match compared.better {
         Better::Second => paint(Style::Good, "second"),
         Better::First => paint(Style::Bad, "first"),
         Better::Same => "same".to_owned(),
-        Better::Inconclusive if one.pairs == 0 => "no pair has both values".to_owned(),
-        Better::Inconclusive => match one.pairs_needed {
+        Better::Inconclusive if compared.pairs == 0 => "no pair has both values".to_owned(),
+        Better::Inconclusive => match compared.pairs_needed {
             Some(pairs) => format!("inconclusive, needs {pairs} pairs"),
             None => "inconclusive".to_owned(),
         },

@@ -43,7 +43,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 }
 
 fn judge_all(lines: impl BufRead) -> Result<(), Failure> {
-    let (mut held, mut broken, mut unread) = (0usize, 0usize, 0usize);
+    let mut held = 0usize;
+    let mut broken = 0usize;
+    let mut unread = 0usize;
     for (index, line) in lines.lines().enumerate() {
         let number = index + 1;
         let line = line

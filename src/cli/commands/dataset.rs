@@ -138,7 +138,8 @@ fn format(name: String) -> Format {
 
 fn window(text: &str) -> Result<(Duration, Duration), String> {
     let (from, to) = text.split_once("..").ok_or("expected FROM..TO, such as 0d..365d")?;
-    let (from, to) = (parse_time(from.trim())?, parse_time(to.trim())?);
+    let from = parse_time(from.trim())?;
+    let to = parse_time(to.trim())?;
     if from < to {
         Ok((from, to))
     } else {

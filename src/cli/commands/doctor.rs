@@ -146,7 +146,8 @@ fn tables(determinism: &[Check], models: &[AnalyticCheck]) -> String {
         }
     }
     let heading = |text| paint(Style::Strong, text);
-    let (first, second) = (first.trim_fmt(), second.trim_fmt());
+    let first = first.trim_fmt();
+    let second = second.trim_fmt();
     format!(
         "{}\n{first}\n\n{}\n{second}\n",
         heading("Determinism: one scenario, run in several equivalent ways"),

@@ -161,7 +161,8 @@ fn find_template(name: &str, kind: Option<TemplateKind>) -> Result<(Kind, BuiltI
 
 /// A stack file that extends a built-in one, with examples of changes.
 fn extending(template: BuiltIn, file: &Path) -> NewFile {
-    let (name, word) = (template.name(), quoted(file));
+    let name = template.name();
+    let word = quoted(file);
     let text = format!(
         "\
 # Your settings: those of the built-in stack `{name}`, with your changes below.
@@ -321,7 +322,7 @@ fn from_folder_of(file: &Path, path: &str) -> String {
 /// Every built-in file with a name, one a line.
 fn list() -> String {
     let all = || Kind::ALL.into_iter().flat_map(built_in::all);
-    let width = all().map(|one| one.name().len()).max().unwrap_or(0);
+    let width = all().map(|template| template.name().len()).max().unwrap_or(0);
     let mut text = String::new();
     for kind in Kind::ALL {
         text += &format!(
@@ -329,9 +330,12 @@ fn list() -> String {
             paint(Style::Strong, kind.heading()),
             paint(Style::Dim, &kind.usage("NAME"))
         );
-        for one in built_in::all(kind) {
-            text +=
-                &format!("  {:width$}  {}\n", one.name(), clipped(&one.summary(), SUMMARY_WIDTH));
+        for template in built_in::all(kind) {
+            text += &format!(
+                "  {:width$}  {}\n",
+                template.name(),
+                clipped(&template.summary(), SUMMARY_WIDTH)
+            );
         }
         text.push('\n');
     }

@@ -121,7 +121,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let ask = |text: &Option<String>| {
         text.as_deref().map(|text| metrics.query(text, metrics.end())).transpose()
     };
-    let (result, others) = (ask(&arguments.query)?, ask(&arguments.correlate)?);
+    let result = ask(&arguments.query)?;
+    let others = ask(&arguments.correlate)?;
     let other = match others.as_deref() {
         None => None,
         Some([one]) => Some(one),
@@ -138,7 +139,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             quoted(&folder)
         ));
     }
-    let (step, end) = (metrics.step().as_secs_f64(), (metrics.end() - Instant::ZERO).as_secs_f64());
+    let step = metrics.step().as_secs_f64();
+    let end = (metrics.end() - Instant::ZERO).as_secs_f64();
     match (arguments.format, result) {
         (Some(format), result) => match &arguments.out {
             Some(path) => to_file(path, |file| write(&metrics, result, format, file)),
@@ -212,7 +214,8 @@ fn table(result: &[NamedSeries], other: Option<&NamedSeries>) -> String {
         .load_style(NOTHING)
         .set_header(header.into_iter().chain(other.map(|_| "correlation")).collect::<Vec<_>>());
     for series in result {
-        let (curve, values) = (&series.curve, || series.points().map(|(_, value)| value));
+        let curve = &series.curve;
+        let values = || series.points().map(|(_, value)| value);
         let mean =
             values().reduce(|sum, value| sum + value).map(|sum| sum / values().count() as f64);
         let figures = [
@@ -237,13 +240,16 @@ fn table(result: &[NamedSeries], other: Option<&NamedSeries>) -> String {
 }
 
 fn list(metrics: &RunMetrics) -> String {
-    let (mut table, mut series) = (Table::new(), 0);
+    let mut table = Table::new();
+    let mut series = 0;
     table.load_style(NOTHING).set_header(["metric", "kind", "series", "meaning"]);
     for metric in metrics.list() {
         series += metric.series;
         table.add_row([metric.name, &metric.kind, &metric.series.to_string(), metric.help]);
     }
-    let (step, length, bytes) = (metrics.step(), metrics.end() - Instant::ZERO, metrics.bytes());
+    let step = metrics.step();
+    let length = metrics.end() - Instant::ZERO;
+    let bytes = metrics.bytes();
     format!(
         "{}\n\n {series} series, read every {step} for {length}, in {bytes} bytes\n",
         table.trim_fmt()

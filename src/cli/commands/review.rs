@@ -103,7 +103,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let review = review::review(&model, &options, &progress, &interrupt::is_requested)?;
 
     drop(bar);
-    for id in options.accept.iter().filter(|id| review.changes.iter().all(|it| it.id != **id)) {
+    for id in
+        options.accept.iter().filter(|id| review.changes.iter().all(|change| change.id != **id))
+    {
         output::message(&format!("warning: --accept {id} matches no change"));
     }
     if arguments.json {
@@ -156,6 +158,9 @@ fn summary(review: &Review) -> String {
     table.load_style(NOTHING);
     table.set_header(rows.remove(0).iter().map(|heading| heading.replace(' ', "\n")));
     table.add_rows(rows);
-    table.column_iter_mut().skip(1).for_each(|it| it.set_cell_alignment(CellAlignment::Right));
+    table
+        .column_iter_mut()
+        .skip(1)
+        .for_each(|column| column.set_cell_alignment(CellAlignment::Right));
     format!("{text}\n{}\n{}\n", review.caption(), table.trim_fmt())
 }

@@ -175,7 +175,8 @@ fn properties(tunables: Vec<Tunable>) -> Map<String, Value> {
 }
 
 fn stack_reference() -> String {
-    let (common, others) = tunables().into_iter().partition(|one| COMMON.contains(&one.name));
+    let (common, others) =
+        tunables().into_iter().partition(|tunable| COMMON.contains(&tunable.name));
     let table = |tunables: Vec<Tunable>| {
         let rows = tunables.iter().map(row).collect::<String>();
         format!("| parameter | default | range | what it does |\n|---|---|---|---|\n{rows}")

@@ -75,9 +75,11 @@ pub(super) fn print(
     failed: Option<usize>,
     json: bool,
 ) -> Result<(), Failure> {
-    let (plan, campaign) = (folder.plan(), folder.plan().campaign());
-    let (trials, configurations, seconds) =
-        (campaign.run_count(), campaign.configurations.len(), plan.estimated_seconds());
+    let plan = folder.plan();
+    let campaign = folder.plan().campaign();
+    let trials = campaign.run_count();
+    let configurations = campaign.configurations.len();
+    let seconds = plan.estimated_seconds();
     if json {
         return output::print_json(&json!({
             "campaign": campaign.name, "plan": plan.id(), "out": folder.location(), "configurations": configurations,

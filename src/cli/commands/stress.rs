@@ -143,7 +143,7 @@ fn summary(Outcome { result, folder }: &Outcome) -> String {
     );
     for (effect, heading) in [(Effect::Collapse, "Collapses"), (Effect::MissedSlo, "Other harm")] {
         let mut finds =
-            result.finds.iter().enumerate().filter(|(_, one)| one.effect == effect).peekable();
+            result.finds.iter().enumerate().filter(|(_, find)| find.effect == effect).peekable();
         if finds.peek().is_some() {
             let _ = writeln!(text, "\n{heading}, with the smallest faults found:");
         }

@@ -69,7 +69,8 @@ enum Engine {
 /// Runs the plan, or prints the script.
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     check_flags(arguments)?;
-    let (plan, retries) = (arguments.plan.as_path(), arguments.retries);
+    let plan = arguments.plan.as_path();
+    let retries = arguments.retries;
     let folder = plans::open(plan)?;
     folder.plan().check_version()?;
     let location = location(arguments)?;
@@ -93,7 +94,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Engine::Parallel => output::print(&job.parallel()),
         Engine::Kubernetes => {
             let image = arguments.image.as_deref().expect("the parser requires it");
-            let (claim, secret) = (arguments.claim.as_deref(), arguments.secret.as_deref());
+            let claim = arguments.claim.as_deref();
+            let secret = arguments.secret.as_deref();
             if let Some(claim) = claim {
                 output::message(&format!(
                     "note: the claim {claim} needs the access mode ReadWriteMany, or only pods on \
@@ -119,8 +121,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
 /// Rejects flags that the engine would ignore.
 fn check_flags(arguments: &Arguments) -> Result<(), Failure> {
-    let (ray, kubernetes) =
-        (arguments.engine == Engine::Ray, arguments.engine == Engine::Kubernetes);
+    let ray = arguments.engine == Engine::Ray;
+    let kubernetes = arguments.engine == Engine::Kubernetes;
     let ignored = [
         ("--slices", arguments.slices.is_some() && ray),
         ("--address", arguments.address.is_some() && !ray),

@@ -96,7 +96,8 @@ fn search_all(arguments: &Arguments) -> Result<(), Failure> {
         grouped(states as u64),
     ))?;
     if sum.failovers > 0 {
-        let (count, longest) = (grouped(sum.failovers), sum.failover_max.as_secs_f64());
+        let count = grouped(sum.failovers);
+        let longest = sum.failover_max.as_secs_f64();
         output::print(&format!(
             "{count} leaders failed permanently and were replaced, after {longest:.2} s at most\n"
         ))?;

@@ -89,8 +89,8 @@ fn write_figures(text: &mut String, scenario: &Scenario, changes: &Changes) {
         );
     }
     for (line, (name, (value, place))) in changes.blame.iter().enumerate() {
-        let (label, change) =
-            (if line == 0 { "in effect at the end" } else { "" }, &changes.history[*place]);
+        let label = if line == 0 { "in effect at the end" } else { "" };
+        let change = &changes.history[*place];
         let _ = writeln!(
             text,
             "{label:>22}  {name} = {value}, by {} ({})",
@@ -98,16 +98,17 @@ fn write_figures(text: &mut String, scenario: &Scenario, changes: &Changes) {
             clock(change.at)
         );
     }
-    for one in changes.adaptations.iter().filter(|one| one.steps > 0).take(SHOWN) {
-        let curve: Vec<_> = one.losses.iter().map(|loss| with_unit(*loss, Unit::Ratio)).collect();
-        let (label, state) = (
-            format!("adapted from {}", clock(one.at)),
-            if one.has_converged { "converged" } else { "not converged" },
-        );
+    for adaptation in
+        changes.adaptations.iter().filter(|adaptation| adaptation.steps > 0).take(SHOWN)
+    {
+        let curve: Vec<_> =
+            adaptation.losses.iter().map(|loss| with_unit(*loss, Unit::Ratio)).collect();
+        let label = format!("adapted from {}", clock(adaptation.at));
+        let state = if adaptation.has_converged { "converged" } else { "not converged" };
         let _ = writeln!(
             text,
             "{label:>22}  {state} after {}; error rate: {}",
-            format::duration(one.took),
+            format::duration(adaptation.took),
             curve.join(" → ")
         );
     }

@@ -61,7 +61,8 @@ pub(super) fn built_in(scenario: &Scenario, outcome: &Outcome) -> Vec<Check> {
         if name == "service_recovery_p95" && outcome.findings.quorum_lost.is_some() {
             continue;
         }
-        let Some(objective) = outcome.objectives.iter().find(|one| one.definition.name == name)
+        let Some(objective) =
+            outcome.objectives.iter().find(|objective| objective.definition.name == name)
         else {
             continue;
         };

@@ -130,7 +130,8 @@ impl FolderKind {
         if known.contains(&table) {
             return Ok(format!("{table}{ENDING}"));
         }
-        let (what, known) = (self.words().0, known.join(", "));
+        let what = self.words().0;
+        let known = known.join(", ");
         Err(TableError::Unknown { folder: folder.to_owned(), what, table: table.to_owned(), known })
     }
 
@@ -139,7 +140,8 @@ impl FolderKind {
     /// # Errors
     /// [`TableError`] if there is none, none yet, or a damaged one.
     pub fn table(self, folder: &Path, table: &str) -> Result<PathBuf, TableError> {
-        let (file, (what, command)) = (self.file(folder, table)?, self.words());
+        let file = self.file(folder, table)?;
+        let (what, command) = self.words();
         let path = folder.join(&file);
         check_table(&path)?;
         if path.is_file() {

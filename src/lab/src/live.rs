@@ -128,7 +128,9 @@ pub fn compare(replicates: &[Replicate], length: Duration) -> Vec<Difference> {
         let side = |index: usize| values.iter().map(|all| all[index]).collect::<Vec<_>>();
         let mean =
             |index| estimate(&side(index).into_iter().flatten().collect::<Vec<_>>(), CONFIDENCE);
-        let (simulated, live, calibrated) = (mean(0)?, mean(1)?, mean(2));
+        let simulated = mean(0)?;
+        let live = mean(1)?;
+        let calibrated = mean(2);
         let difference = paired_difference(&side(0), &side(1), CONFIDENCE)?;
         // These shares are near one: they are judged by what is missing.
         let origin = f64::from(matches!(figure, "detected" | "availability"));

@@ -44,7 +44,7 @@ impl Translation {
         let overrides = overrides.map(|(scope, key, value)| setting(real_scope(scope), key, value));
         let services = inputs.scenario().services.iter();
         let services: Vec<Service> = services
-            .map(|one| Service { name: one.name.clone(), replicas: one.replicas })
+            .map(|service| Service { name: service.name.clone(), replicas: service.replicas })
             .collect();
         let mut calls = BTreeMap::new();
         let mut places = BTreeMap::new();
@@ -105,9 +105,10 @@ impl Translation {
                     continue;
                 }
                 is_as_recommended = false;
-                let applies = |one: &&Setting| one.key == *key && one.scope.covers(real_place);
+                let applies =
+                    |setting: &&Setting| setting.key == *key && setting.scope.covers(real_place);
                 let winner =
-                    applied.iter().filter(applies).max_by_key(|one| one.scope.precedence());
+                    applied.iter().filter(applies).max_by_key(|setting| setting.scope.precedence());
                 let Some(written) = winner else { continue };
                 let wanted = wanted.map_or_else(|| "none".to_owned(), |value| value.to_string());
                 let text = format!("{} (the search had {wanted})", describe(written));
@@ -194,7 +195,8 @@ fn calls_of(scenario: &Scenario) -> Vec<(Scope, Call)> {
             wire: callee.wire(operation),
             is_write,
         };
-        let (from, to) = (Some(call.from.clone()), Some(call.to.clone()));
+        let from = Some(call.from.clone());
+        let to = Some(call.to.clone());
         (Scope::Calls { from, to, operation: kind.cloned() }, call)
     };
     let mut calls = Vec::new();
@@ -208,7 +210,9 @@ fn calls_of(scenario: &Scenario) -> Vec<(Scope, Call)> {
     }
     for service in &scenario.services {
         let own = service.calls();
-        calls.extend(own.map(|one| call(&service.name, one.service, one.operation, &one.policy)));
+        calls.extend(own.map(|outgoing| {
+            call(&service.name, outgoing.service, outgoing.operation, &outgoing.policy)
+        }));
     }
     calls
 }

@@ -266,7 +266,8 @@ fn raced(found: &EarlyStoppingComparison, (allowed, held_out): (f64, u64), equal
         }
     }
     let mut text = format!("{}\n\n", table.trim_fmt());
-    let (times, mark) = (found.times(), met_or_missed(found.times() >= TIMES));
+    let times = found.times();
+    let mark = met_or_missed(found.times() >= TIMES);
     let _ = writeln!(
         text,
         "All master seeds: complete searches take {times:.2} times as many trials (target: \

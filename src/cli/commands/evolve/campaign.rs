@@ -108,20 +108,20 @@ fn size(plan: &SearchCampaign, problem: &SearchPlan) -> String {
 /// The choices beside the best preset of each objective; nothing if there is only the winner.
 fn contenders(answer: &SearchResult) -> String {
     let Some(Study { campaign, verdict, .. }) = &answer.study else { return String::new() };
-    let objectives = || answer.confirmation.outcomes.iter().map(|one| &one.objective);
+    let objectives = || answer.confirmation.outcomes.iter().map(|outcome| &outcome.objective);
     let mut rows = vec![Vec::from_iter(
-        [String::new()].into_iter().chain(objectives().map(|one| one.phrase())),
+        [String::new()].into_iter().chain(objectives().map(|objective| objective.phrase())),
     )];
-    for (place, one) in verdict.contenders.iter().enumerate() {
+    for (place, contender) in verdict.contenders.iter().enumerate() {
         // Another system's preset is not an option for a user who starts from their own settings.
         let is_best = !campaign.has_own_baseline()
             && (0..objectives().len()).any(|at| verdict.best_preset(at) == Some(place));
-        if (place < verdict.chosen || is_best) && one.evaluation.failure.is_none() {
-            let values = campaign.goals.targets.iter().zip(&one.evaluation.objectives);
+        if (place < verdict.chosen || is_best) && contender.evaluation.failure.is_none() {
+            let values = campaign.goals.targets.iter().zip(&contender.evaluation.objectives);
             let texts = objectives()
                 .zip(values)
                 .map(|(objective, (target, loss))| objective.text(target.shown(*loss)));
-            rows.push([one.name.clone()].into_iter().chain(texts).collect());
+            rows.push([contender.name.clone()].into_iter().chain(texts).collect());
         }
     }
     if rows.len() <= 2 {
@@ -133,16 +133,19 @@ fn contenders(answer: &SearchResult) -> String {
 /// What the analysis adds: the reference methods, the finalists, and harsh conditions.
 fn analysis_summary(study: &Study) -> String {
     let mut text = "\n".to_owned();
-    for one in study.references() {
-        let gain = match &one.improvements[0] {
+    for reference in study.references() {
+        let gain = match &reference.improvements[0] {
             None => "cannot be compared".to_owned(),
             gain => format!("the loss of the winner is lower by {}", hms_search::share(gain)),
         };
 
-        text += &format!("{}, {} trials: {gain}\n", one.name, one.trials);
+        text += &format!("{}, {} trials: {gain}\n", reference.name, reference.trials);
     }
     text.extend(
-        study.analysis.iter().map(|one| output::wrapped("", &confirmed(&one.confirmation))),
+        study
+            .analysis
+            .iter()
+            .map(|analysis| output::wrapped("", &confirmed(&analysis.confirmation))),
     );
     text.extend(study.harsh_warnings().iter().map(|warning| output::wrapped("Warning:", warning)));
     text
@@ -199,7 +202,8 @@ fn pilot(
         let needed = advice
             .seeds_needed
             .map_or_else(|| "more than 10000".to_owned(), |seeds| seeds.to_string());
-        let (held_out, claim) = (plan.settings.held_out, 100.0 * hms_search::CLAIM);
+        let held_out = plan.settings.held_out;
+        let claim = 100.0 * hms_search::CLAIM;
         let power_text = match advice.power {
             Some(power) => {
                 format!(
@@ -256,8 +260,9 @@ fn dry_run(
         }));
     }
     let mut text = format!("{}: {}\n", paint(Style::Strong, &plan.name), size(plan, problem));
-    for gene in
-        genes.iter().filter(|one| plan.scoped_genes().all(|scoped| scoped.setting.name != one.name))
+    for gene in genes
+        .iter()
+        .filter(|gene| plan.scoped_genes().all(|scoped| scoped.setting.name != gene.name))
     {
         let on = gene.condition.as_ref().map(|condition| {
             let values: Vec<String> = condition.values.iter().map(ToString::to_string).collect();

@@ -97,8 +97,8 @@ pub(super) fn warn_of_budget(plan: &SearchPlan) {
 
 /// Confirms the point of `--point`.
 pub(super) fn pick(arguments: &Arguments) -> Result<(), Failure> {
-    let (folder, pick) =
-        (&arguments.campaign, Pick { point: arguments.point, without: Vec::new() });
+    let folder = &arguments.campaign;
+    let pick = Pick { point: arguments.point, without: Vec::new() };
     let outcome = search(arguments, &prepare(arguments)?, "", |options, show| {
         scenario::pick(folder, &pick, options, show, &interrupt::is_requested)
     })?;
@@ -256,7 +256,7 @@ fn further_advice(answer: &SearchResult) -> String {
     let mut text = String::new();
     for (heading, sentences) in answer.further_advice() {
         let _ = writeln!(text, "\n{heading}:");
-        sentences.iter().take(SHOWN).for_each(|one| text += &output::wrapped("-", one));
+        sentences.iter().take(SHOWN).for_each(|sentence| text += &output::wrapped("-", sentence));
         if sentences.len() > SHOWN {
             let _ = writeln!(text, "  … and {} more in the report", sentences.len() - SHOWN);
         }
@@ -291,7 +291,8 @@ fn useful_next(
     let mut commands =
         Vec::from_iter([command].into_iter().chain(replay).filter(|_| scenario.is_some()));
     if answer.stress.as_ref().is_some_and(|stress| stress.worst().is_some()) {
-        let (worst, result) = (quoted(answer.folder.join(WORST_FAULTS)), quoted(&answer.folder));
+        let worst = quoted(answer.folder.join(WORST_FAULTS));
+        let result = quoted(&answer.folder);
         commands.push(format!("hms run {worst} --stack {result}"));
     }
     if answer.is_confirmed() {
@@ -320,7 +321,7 @@ fn dry_run(plan: &SearchPlan, as_json: bool) -> Result<(), Failure> {
     let mut genes: Vec<&Gene> = plan.genes().iter().collect();
     genes.sort_by_key(|gene| gene.place());
     let mut text = format!("{}\n", size(plan));
-    for of_place in genes.chunk_by(|one, other| one.place() == other.place()) {
+    for of_place in genes.chunk_by(|gene, other| gene.place() == other.place()) {
         let _ = writeln!(text, "{}", paint(Style::Strong, &of_place[0].place()));
         for gene in of_place {
             let range = match values(gene).as_slice() {

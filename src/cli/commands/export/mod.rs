@@ -100,9 +100,11 @@ type TableWriter = dyn Fn(&mut dyn Write) -> Result<u64, ExportError>;
 /// Writes the changes or the table.
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { folder, to, patch, namespace, table, format, out, force, json } = arguments;
-    let (folder, format) = (folders::find(folder)?, *format);
+    let folder = folders::find(folder)?;
+    let format = *format;
     if let Some(system) = *to {
-        let (patch, out) = (patch.clone(), out.clone());
+        let patch = patch.clone();
+        let out = out.clone();
         let options = Options {
             from_repository: false,
             namespaces: namespace.clone(),

@@ -36,8 +36,12 @@ fn summary(outcome: &Outcome, options: &Options) -> String {
     let mut lines = Vec::new();
     if !outcome.omitted.is_empty() {
         lines.push(paint(Style::Bad, &format!("Not written for {}:", options.system.name())));
-        lines
-            .extend(outcome.omitted.iter().map(|one| format!("  {}: {}", one.setting, one.reason)));
+        lines.extend(
+            outcome
+                .omitted
+                .iter()
+                .map(|omission| format!("  {}: {}", omission.setting, omission.reason)),
+        );
     }
     if !outcome.adjusted.is_empty() {
         lines.push("Rounded, or changed as a side effect:".to_owned());

@@ -150,7 +150,9 @@ fn run_once(
 
 /// After a failure or an interrupt, the seeds that have ended are still compared.
 fn compare_seeds(shared: &Shared, seeds: &[Inputs]) -> Result<(), Failure> {
-    let (mut replicates, mut reports, mut lines) = (Vec::new(), Vec::new(), String::new());
+    let mut replicates = Vec::new();
+    let mut reports = Vec::new();
+    let mut lines = String::new();
     let simulate = |inputs: &Inputs| {
         inputs
             .trial()
@@ -213,10 +215,8 @@ fn machine_summary(measurements: &Measurements) -> String {
     let shown = |value: Option<f64>, unit| {
         value.map_or_else(|| "–".to_owned(), |value| with_unit(value, unit))
     };
-    let (cpu, late) = (
-        shown(measurements.cpu_per_node(), Unit::Ratio),
-        shown(measurements.timer_lateness_p99(), Unit::Seconds),
-    );
+    let cpu = shown(measurements.cpu_per_node(), Unit::Ratio);
+    let late = shown(measurements.timer_lateness_p99(), Unit::Seconds);
     let wait = shown(measurements.core_wait_mean(), Unit::Seconds);
     format!(
         "A node used {cpu} of a core. Timers fired {late} late (p99). A request waited {wait} for \

@@ -232,7 +232,8 @@ fn rank_presets(arguments: &Arguments, scenario: &Path) -> Result<(), Failure> {
         arguments.quiet,
     )?;
     interrupt::listen()?;
-    let (began, time_limit) = (WallInstant::now(), TimeLimit::new(&arguments.time));
+    let began = WallInstant::now();
+    let time_limit = TimeLimit::new(&arguments.time);
     let trials = presets.len() * seeds.len();
     let simulated = inputs.scenario().run.duration.as_nanos() / 1_000_000 * trials as u64;
     if !arguments.quiet {
@@ -341,7 +342,10 @@ impl Ranking<'_> {
     fn table(&self) -> String {
         let mut shown = asked(self.objective);
         if self.inputs.scenario().has_writes() {
-            shown.extend(objective("duplicate_writes").filter(|it| it.name != self.objective.name));
+            shown.extend(
+                objective("duplicate_writes")
+                    .filter(|duplicates| duplicates.name != self.objective.name),
+            );
         }
         let mut table = Table::new();
         let mut head = vec![String::new(), "preset".to_owned()];
@@ -441,13 +445,15 @@ impl Ranking<'_> {
                 let number =
                     |value: Option<f64>| value.map_or_else(String::new, |value| value.to_string());
                 let compared = compared_in(found, definition);
-                let [own, other] =
-                    [ends(found.means[place]), ends_of(compared.and_then(|one| one.difference))]
-                        .map(|ends| ends.map(number).join(","));
-                let p = number(compared.map(|one| one.p_corrected));
+                let [own, other] = [
+                    ends(found.means[place]),
+                    ends_of(compared.and_then(|compared| compared.difference)),
+                ]
+                .map(|ends| ends.map(number).join(","));
+                let p = number(compared.map(|compared| compared.p_corrected));
                 let hurts = found.hurts.iter().any(|hurt| hurt.objective.name == definition.name);
-                let (name, count) =
-                    (&self.preset(found).name, found.means[place].map_or(0, |mean| mean.count));
+                let name = &self.preset(found).name;
+                let count = found.means[place].map_or(0, |mean| mean.count);
                 let unit = definition.unit.symbol();
                 let _ = writeln!(
                     text,
@@ -470,12 +476,12 @@ impl Ranking<'_> {
                 .map(|(place, definition)| {
                     let [mean, low, high] = ends(found.means[place]);
                     let compared = compared_in(found, definition);
-                    let [difference, difference_low, difference_high] = ends_of(compared.and_then(|one| one.difference));
+                    let [difference, difference_low, difference_high] = ends_of(compared.and_then(|compared| compared.difference));
                     let value = json!({
                         "unit": definition.unit.symbol(), "count": found.means[place].map_or(0, |mean| mean.count),
                         "mean": mean, "low": low, "high": high,
                         "difference": difference, "difference_low": difference_low, "difference_high": difference_high,
-                        "p": compared.map(|one| one.p), "p_corrected": compared.map(|one| one.p_corrected),
+                        "p": compared.map(|compared| compared.p), "p_corrected": compared.map(|compared| compared.p_corrected),
                     });
                     (definition.name.to_owned(), value)
                 })
@@ -539,7 +545,7 @@ fn verdict(name: &str, found: &Ranked) -> String {
 
 /// The comparison with the default in an objective, where there is one.
 fn compared_in<'a>(found: &'a Ranked, objective: &Definition) -> Option<&'a Compared> {
-    found.compared.iter().find(|one| one.objective.name == objective.name)
+    found.compared.iter().find(|compared| compared.objective.name == objective.name)
 }
 
 /// A difference with its interval, marked if it is significant.

@@ -65,15 +65,17 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         arguments.quiet,
     )?;
     interrupt::listen()?;
-    let (began, time_limit) = (WallInstant::now(), TimeLimit::new(&arguments.time));
+    let began = WallInstant::now();
+    let time_limit = TimeLimit::new(&arguments.time);
     let each = presets.len() * seeds.len();
-    let (runs, millis) = (
-        each * scenarios.len(),
-        scenarios.iter().map(|inputs| inputs.scenario().run.duration.as_nanos() / 1_000_000),
-    );
+    let runs = each * scenarios.len();
+    let millis =
+        scenarios.iter().map(|inputs| inputs.scenario().run.duration.as_nanos() / 1_000_000);
     let simulated = millis.sum::<u64>() * each as u64;
     if !arguments.quiet {
-        let (scenarios, presets, seeds) = (scenarios.len(), presets.len(), seeds.len());
+        let scenarios = scenarios.len();
+        let presets = presets.len();
+        let seeds = seeds.len();
         output::message(&format!(
             "{scenarios} scenarios × {presets} stacks × {seeds} seeds: {runs} runs"
         ));
@@ -305,17 +307,17 @@ impl Matrix {
         let more = |apart: Option<Estimate>| {
             difference(apart.map(|apart| Estimate { mean: -apart.mean, ..apart }), share())
         };
-        for (rank, one) in found.stacks.iter().enumerate() {
+        for (rank, stack) in found.stacks.iter().enumerate() {
             table.add_row([
                 (rank + 1).to_string(),
-                self.name(one.preset).to_owned(),
-                mean(one.lost.map(success_rate), share()),
-                mean(one.fallbacks, share()),
-                one.worst.map_or_else(String::new, |(seed, error_rate)| {
+                self.name(stack.preset).to_owned(),
+                mean(stack.lost.map(success_rate), share()),
+                mean(stack.fallbacks, share()),
+                stack.worst.map_or_else(String::new, |(seed, error_rate)| {
                     format!("{} % (seed {})", percent(1.0 - error_rate), seed.0)
                 }),
-                more(one.to_default),
-                more(one.to_off),
+                more(stack.to_default),
+                more(stack.to_off),
             ]);
         }
         aligned(table, 2..7)
@@ -375,7 +377,7 @@ impl Matrix {
         ]);
         for ((_, scenario), found) in self.scenarios.iter().zip(&self.found) {
             for place in self.checked_stacks() {
-                let Some(one) = found.stacks.iter().find(|one| one.preset == place) else {
+                let Some(stack) = found.stacks.iter().find(|stack| stack.preset == place) else {
                     continue;
                 };
                 let shown = |rule: Option<Rule>| {
@@ -394,8 +396,8 @@ impl Matrix {
                 table.add_row([
                     scenario.clone(),
                     self.name(place).to_owned(),
-                    shown(one.half),
-                    shown(one.best),
+                    shown(stack.half),
+                    shown(stack.best),
                 ]);
             }
         }
@@ -421,12 +423,15 @@ impl Matrix {
         for ((_, scenario), found) in self.scenarios.iter().zip(&self.found) {
             let _ = write!(text, "| {} |", code(scenario));
             let by_place: BTreeMap<usize, &StackResult> =
-                found.stacks.iter().map(|one| (one.preset, one)).collect();
-            for one in by_place.values() {
-                match one.lost.zip(one.worst) {
+                found.stacks.iter().map(|stack| (stack.preset, stack)).collect();
+            for stack in by_place.values() {
+                match stack.lost.zip(stack.worst) {
                     Some((error_rate, (_, worst))) => {
-                        let _ =
-                            write!(text, " {} |", markdown_cell(error_rate, worst, one.fallbacks));
+                        let _ = write!(
+                            text,
+                            " {} |",
+                            markdown_cell(error_rate, worst, stack.fallbacks)
+                        );
                     }
                     None => text.push_str(" – |"),
                 }
@@ -445,8 +450,8 @@ impl Matrix {
                         },
                     )
                 };
-                let one = by_place[&place];
-                let _ = write!(text, " {} | {} |", shown(one.half), shown(one.best));
+                let stack = by_place[&place];
+                let _ = write!(text, " {} | {} |", shown(stack.half), shown(stack.best));
             }
             text.push('\n');
         }
@@ -474,18 +479,18 @@ impl Matrix {
                 })
             })
         };
-        let stack = |one: &StackResult| {
+        let stack = |stack: &StackResult| {
             json!({
-                "name": self.name(one.preset),
-                "answered": ends(one.lost.map(success_rate)),
-                "lost": ends(one.lost),
-                "degraded": ends(one.fallbacks),
-                "worst": one.worst.map(|(seed, error_rate)| json!({ "seed": seed.0, "seed_text": seed.0.to_string(), "lost": error_rate })),
-                "to_default": ends(one.to_default),
-                "to_off": ends(one.to_off),
-                "failures": one.failures.iter().map(|(seed, reason)| json!({ "seed": seed.0, "seed_text": seed.0.to_string(), "reason": reason })).collect::<Vec<_>>(),
-                "half_of_off": rule(one.half),
-                "best_preset": rule(one.best),
+                "name": self.name(stack.preset),
+                "answered": ends(stack.lost.map(success_rate)),
+                "lost": ends(stack.lost),
+                "degraded": ends(stack.fallbacks),
+                "worst": stack.worst.map(|(seed, error_rate)| json!({ "seed": seed.0, "seed_text": seed.0.to_string(), "lost": error_rate })),
+                "to_default": ends(stack.to_default),
+                "to_off": ends(stack.to_off),
+                "failures": stack.failures.iter().map(|(seed, reason)| json!({ "seed": seed.0, "seed_text": seed.0.to_string(), "reason": reason })).collect::<Vec<_>>(),
+                "half_of_off": rule(stack.half),
+                "best_preset": rule(stack.best),
             })
         };
         let scenario = |((path, name), found): (&(PathBuf, String), &ScenarioRanking)| {

@@ -191,7 +191,8 @@ fn execute(campaign: &Campaign, arguments: &Arguments) -> Result<Outcome, sweep:
             output::hint(&format!("{runs} finished runs are reused from sweeps of the same name."))
         }
         Event::Started { runs, simulated_millis, finished } => {
-            let (name, all) = (&campaign.name, campaign.run_count());
+            let name = &campaign.name;
+            let all = campaign.run_count();
             let before =
                 if finished > 0 { format!(", {finished} already finished") } else { String::new() };
             output::hint(&format!("{name}: {runs} of {all} runs to do{before}"));

@@ -18,8 +18,9 @@ use crate::{cost, interrupt, output};
 pub(super) fn run(folder: &PlanFolder, arguments: &Arguments) -> Result<(), Failure> {
     let began = Instant::now();
     check_flags(arguments)?;
-    let (plan, campaign, jobs) =
-        (folder.plan(), folder.plan().campaign(), arguments.jobs.unwrap_or(0));
+    let plan = folder.plan();
+    let campaign = folder.plan().campaign();
+    let jobs = arguments.jobs.unwrap_or(0);
     let batches = folder.batches(arguments.slice.unwrap_or(Slice::WHOLE), arguments.audit)?;
     let trials: usize = batches.iter().map(|batch| plan.trials(*batch).len()).sum();
     let scenarios = campaign.configurations.iter().map(Configuration::inputs);
@@ -38,7 +39,8 @@ pub(super) fn run(folder: &PlanFolder, arguments: &Arguments) -> Result<(), Fail
         time_limit.should_continue()
     })?;
     drop(bar);
-    let (stored, confirmed) = (done.stored, done.confirmed);
+    let stored = done.stored;
+    let confirmed = done.confirmed;
     let left = batches.len() - stored - confirmed;
     if arguments.json {
         output::print_json(&json!({

@@ -150,7 +150,8 @@ fn check_pages(pages: &[Page], voters: usize) -> Result<(), AdviceError> {
         return Err(AdviceError::TooMany { members: pages.len(), voters });
     }
     for (place, page) in pages.iter().enumerate() {
-        let (member, peers) = (&page.member, page.possible_peers().len());
+        let member = &page.member;
+        let peers = page.possible_peers().len();
         if (1..voters - 1).contains(&peers) {
             return Err(AdviceError::TooFew { member: member.name.clone(), peers, voters });
         }

@@ -55,7 +55,8 @@ fn known(scenario: &Scenario, chosen: &[usize], writes: f64) -> Result<Known, Di
     for disk in &site.disks {
         stalls.distributions.push(Weighted { weight: watched * writes, item: disk.scaled(1e-9)? });
     }
-    let (mut pauses, mut disk_stalls) = (Vec::new(), Vec::new());
+    let mut pauses = Vec::new();
+    let mut disk_stalls = Vec::new();
     let placement = Placement::new(scenario);
     let voters: BTreeSet<NodeId> = chosen.iter().map(|host| NodeId::from_index(*host)).collect();
     for seed in 1..=SEEDS {

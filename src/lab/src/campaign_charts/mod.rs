@@ -83,7 +83,8 @@ fn front(table: &Columns, title: &str) -> Option<Chart> {
     let role = |name: &str| table.notes.get(name).and_then(|note| note.role);
     let mut objectives =
         table.numbers.iter().filter(|(name, _)| role(name) == Some(Role::Objective));
-    let ((across, xs), (up, ys)) = (objectives.next()?, objectives.next()?);
+    let (across, xs) = objectives.next()?;
+    let (up, ys) = objectives.next()?;
     let flags = table.number("front")?;
     let of = |wanted: bool| {
         let rows = (0..table.rows).filter(|row| (flags[*row] == 1.0) == wanted);

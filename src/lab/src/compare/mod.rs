@@ -131,8 +131,9 @@ impl Outcome {
 
     /// The objectives in which the second side is significantly worse.
     pub fn regressions(&self) -> Vec<&'static str> {
-        let worse = self.comparison.objectives.iter().filter(|one| one.better == Better::First);
-        worse.map(|one| one.objective.name).collect()
+        let worse =
+            self.comparison.objectives.iter().filter(|compared| compared.better == Better::First);
+        worse.map(|compared| compared.objective.name).collect()
     }
 }
 
@@ -230,7 +231,7 @@ pub fn sides(mut first: Side, mut second: Side, objectives: &Objectives) -> Resu
     let mut haste = Vec::new();
     if has_default_objectives {
         restore = compare_separately(&first, &second, &RESTORE);
-        restore.retain(|one| one.pairs > 0);
+        restore.retain(|compared| compared.pairs > 0);
         haste = compare_separately(&first, &second, &HASTE);
         haste.retain(|figure| {
             figure.means.is_some_and(|(first, second)| first.mean + second.mean > 0.0)

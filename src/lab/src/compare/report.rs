@@ -15,12 +15,12 @@ pub(super) fn to_json(outcome: &Outcome, legacy: &[Compared]) -> Value {
         .chain(legacy)
         .chain(&outcome.restore)
         .chain(&outcome.haste)
-        .map(|one| (one.objective.name.to_owned(), objective(one)))
+        .map(|compared| (compared.objective.name.to_owned(), objective(compared)))
         .collect();
     let differences = found
         .differences
         .iter()
-        .map(|one| json!({ "name": one.name, "first": one.first, "second": one.second }));
+        .map(|difference| json!({ "name": difference.name, "first": difference.first, "second": difference.second }));
     let failures = found.failures.iter().map(|((scenario, seed), reason)| {
         let seed_text = seed.0.to_string();
         json!({ "scenario": scenario, "seed": seed.0, "seed_text": seed_text, "reason": reason })
@@ -42,29 +42,29 @@ pub(super) fn to_json(outcome: &Outcome, legacy: &[Compared]) -> Value {
     })
 }
 
-fn objective(one: &Compared) -> Value {
-    let (first, second) = one.means.unzip();
-    let better = match one.better {
+fn objective(compared: &Compared) -> Value {
+    let (first, second) = compared.means.unzip();
+    let better = match compared.better {
         Better::First => json!("first"),
         Better::Second => json!("second"),
         Better::Same => json!("same"),
         Better::Inconclusive => Value::Null,
     };
     json!({
-        "unit": one.objective.unit.symbol(),
-        "maximise": one.objective.maximise,
-        "pairs": one.pairs,
+        "unit": compared.objective.unit.symbol(),
+        "maximise": compared.objective.maximise,
+        "pairs": compared.pairs,
         "first": mean(first),
         "second": mean(second),
-        "difference": one.difference.map(|found| found.estimate),
-        "low": one.difference.map(|found| found.low),
-        "high": one.difference.map(|found| found.high),
-        "p": one.p,
-        "p_corrected": one.p_corrected,
+        "difference": compared.difference.map(|found| found.estimate),
+        "low": compared.difference.map(|found| found.low),
+        "high": compared.difference.map(|found| found.high),
+        "p": compared.p,
+        "p_corrected": compared.p_corrected,
         "better": better,
-        "worlds_needed": one.pairs_needed,
-        "ahead": [one.ahead.0, one.ahead.1],
-        "alone": [one.alone.0, one.alone.1],
+        "worlds_needed": compared.pairs_needed,
+        "ahead": [compared.ahead.0, compared.ahead.1],
+        "alone": [compared.alone.0, compared.alone.1],
     })
 }
 

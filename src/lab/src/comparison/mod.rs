@@ -97,11 +97,11 @@ pub fn compare(
         let reason = one.as_ref().err().or(other.as_ref().err())?;
         Some(((*run).clone(), reason.clone()))
     };
-    let unknown = |one: &&&'static Definition| {
-        first.unknown.contains(&one.name) || second.unknown.contains(&one.name)
+    let unknown = |objective: &&&'static Definition| {
+        first.unknown.contains(&objective.name) || second.unknown.contains(&objective.name)
     };
     let known: Vec<&'static Definition> =
-        objectives.iter().filter(|one| !unknown(one)).copied().collect();
+        objectives.iter().filter(|objective| !unknown(objective)).copied().collect();
     let scenarios = first
         .texts
         .iter()
@@ -112,7 +112,7 @@ pub fn compare(
         pairs: both.len(),
         left_out: (first.cells.len() - both.len(), second.cells.len() - both.len()),
         failures: both.iter().filter_map(failure).collect(),
-        unknown: objectives.iter().filter(unknown).map(|one| one.name).collect(),
+        unknown: objectives.iter().filter(unknown).map(|objective| objective.name).collect(),
         objectives: against(&cells.0, &[cells.1], &known).remove(0),
     })
 }
@@ -161,7 +161,8 @@ fn differing_overrides(first: &Configuration, second: &Configuration) -> Vec<Dif
             .map(|(scope, name, value)| (format!("{scope}: {name}"), value.to_string()))
             .collect()
     };
-    let (first, second) = (named(first), named(second));
+    let first = named(first);
+    let second = named(second);
     let names: BTreeSet<&String> = first
         .keys()
         .chain(second.keys())

@@ -191,7 +191,7 @@ fn of_run(named: &str, folder: &Path) -> Result<Side, SideError> {
         cells: [(run, Ok(cell))].into(),
         unknown: DEFINITIONS
             .iter()
-            .map(|one| one.name)
+            .map(|definition| definition.name)
             .filter(|name| columns.number(name).is_none())
             .collect(),
     })
@@ -212,7 +212,7 @@ fn noticed_in(folder: &Path) -> Result<BTreeMap<String, Vec<bool>>, SideError> {
 
 fn of_campaign(named: &str, folder: &Path, number: Option<&str>) -> Result<Side, SideError> {
     let StoredCampaign { configurations, unknown } = read_stored(folder)?;
-    let one = &configurations[meant(folder, &configurations, number)?];
+    let chosen = &configurations[meant(folder, &configurations, number)?];
     let mut noticed = noticed_in(folder)?;
     let measured = |end: &End| -> Measured {
         match end {
@@ -222,9 +222,12 @@ fn of_campaign(named: &str, folder: &Path, number: Option<&str>) -> Result<Side,
     };
     Ok(Side {
         name: named.to_owned(),
-        stack: parse_stack(&folder.join("campaign.json").display().to_string(), &one.stack_text)?,
+        stack: parse_stack(
+            &folder.join("campaign.json").display().to_string(),
+            &chosen.stack_text,
+        )?,
         // Differences in the stack are visible in the stack itself.
-        settings: one
+        settings: chosen
             .settings
             .iter()
             .filter(|(path, _)| !path.starts_with("stack."))
@@ -232,15 +235,15 @@ fn of_campaign(named: &str, folder: &Path, number: Option<&str>) -> Result<Side,
             .collect(),
         // The text contains the campaign's settings, which are reported separately.
         texts: BTreeMap::new(),
-        cells: one
+        cells: chosen
             .runs
             .iter()
-            .map(|(seed, end)| ((one.scenario.clone(), *seed), measured(end)))
+            .map(|(seed, end)| ((chosen.scenario.clone(), *seed), measured(end)))
             .collect(),
-        noticed: one
+        noticed: chosen
             .run_ids
             .iter()
-            .filter_map(|(seed, id)| Some(((one.scenario.clone(), *seed), noticed.remove(id)?)))
+            .filter_map(|(seed, id)| Some(((chosen.scenario.clone(), *seed), noticed.remove(id)?)))
             .collect(),
         unknown,
     })
@@ -258,14 +261,16 @@ fn meant(
     match number {
         None if last == 0 => Ok(0),
         None => {
-            let line =
-                |(place, one): (usize, &StoredConfiguration)| format!("  @{place}  {}", one.name());
+            let line = |(place, configuration): (usize, &StoredConfiguration)| {
+                format!("  @{place}  {}", configuration.name())
+            };
             let mut list: Vec<String> =
                 configurations.iter().enumerate().take(LISTED).map(line).collect();
             if configurations.len() > LISTED {
                 list.push(format!("  … and {} more", configurations.len() - LISTED));
             }
-            let (folder, count) = (folder.to_owned(), configurations.len());
+            let folder = folder.to_owned();
+            let count = configurations.len();
             Err(SideError::Which { folder, count, list: list.join("\n") })
         }
         Some(number) => {

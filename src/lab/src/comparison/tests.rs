@@ -78,14 +78,18 @@ fn more_comparisons_need_more_evidence() {
     // Nine of one sign give 2 / 2^9 = 0.0039: enough for one question, and for ten, and not for
     // fourteen.
     let give = |gain: f64| side("", 0..9, move |seed| (0.5 * common(seed) + gain, None));
-    let (base, better) = (give(0.0), give(0.01));
+    let base = give(0.0);
+    let better = give(0.01);
     fn cells(side: &Side) -> Vec<&Measured> {
         side.cells.values().collect()
     }
     let asked = &asked()[..1];
     for (count, shown) in [(1, Better::Second), (10, Better::Second), (14, Better::Inconclusive)] {
         let found = against(&cells(&base), &vec![cells(&better); count], asked);
-        assert!(found.len() == count && found.iter().all(|one| one[0].better == shown), "{count}");
+        assert!(
+            found.len() == count && found.iter().all(|objectives| objectives[0].better == shown),
+            "{count}"
+        );
         assert_eq!(pairs_min(count) <= 9, shown == Better::Second, "{count}");
     }
     let alone = compare(&base, &better, asked).unwrap();
@@ -107,7 +111,9 @@ fn chance_is_not_called_a_difference() {
             side("side", seeds.clone(), |seed| (noise(number, seed), Some(noise(number + 2, seed))))
         };
         let found = compare(&of(1), &of(2), &asked()).unwrap();
-        called += u32::from(found.objectives.iter().any(|one| one.better != Better::Inconclusive));
+        called += u32::from(
+            found.objectives.iter().any(|compared| compared.better != Better::Inconclusive),
+        );
     }
     // At most 5 % of 200 are expected; three standard errors above.
     assert!(called <= 19, "{called}");
@@ -124,9 +130,9 @@ fn a_difference_that_is_not_shown_says_how_many_worlds_would_show_it() {
         &asked(),
     )
     .unwrap();
-    let one = &found.objectives[0];
-    assert_eq!(one.better, Better::Inconclusive);
-    assert!((17..=30).contains(&one.pairs_needed.unwrap()), "{one:?}");
+    let compared = &found.objectives[0];
+    assert_eq!(compared.better, Better::Inconclusive);
+    assert!((17..=30).contains(&compared.pairs_needed.unwrap()), "{one:?}");
     let none = compare(
         &side("a", 0..16, |_| (0.5, None)),
         &side("b", 0..16, |seed| (0.5 + 0.01 * (seed % 2) as f64 - 0.005, None)),
@@ -140,13 +146,13 @@ fn equal_sides_are_the_same_and_five_worlds_show_nothing() {
     let own = |_| (0.5, Some(1.0));
     let found = compare(&side("a", 0..9, own), &side("b", 0..9, own), &asked()).unwrap();
     assert!(
-        found.objectives.iter().all(|one| one.better == Better::Same)
+        found.objectives.iter().all(|compared| compared.better == Better::Same)
             && found.differences.is_empty()
     );
     let better = side("b", 0..5, |_| (0.9, Some(0.1)));
     let found = compare(&side("a", 0..5, own), &better, &asked()).unwrap();
     assert!(
-        found.objectives.iter().all(|one| one.better == Better::Inconclusive),
+        found.objectives.iter().all(|compared| compared.better == Better::Inconclusive),
         "2 / 2^5 is above the level"
     );
     // Two questions: seven of one sign give 2 x 2 / 2^7 = 0.031, six 0.063.
@@ -170,7 +176,8 @@ fn worlds_of_one_side_alone_failures_and_missing_values_are_counted() {
         (found.objectives[0].pairs, found.objectives[1].pairs, found.objectives[1].alone),
         (5, 5, (3, 0))
     );
-    let names: Vec<&str> = found.differences.iter().map(|one| one.name.as_str()).collect();
+    let names: Vec<&str> =
+        found.differences.iter().map(|difference| difference.name.as_str()).collect();
     assert_eq!(names, ["retry.attempts", "scenario.run.duration"]);
     assert_eq!(found.differences[1].first, "as in the file");
     let apart = side("apart", 20..22, |_| (0.5, None));

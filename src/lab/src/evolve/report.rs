@@ -50,9 +50,10 @@ pub(super) fn to_json(result: &SearchResult, study: &Study) -> Value {
             "against": against,
         })
     };
-    let baselines: Value = study.references().iter().map(|one| baseline(plan, one)).collect();
+    let baselines: Value =
+        study.references().iter().map(|reference| baseline(plan, reference)).collect();
     let elsewhere: Value =
-        study.other_scenarios.iter().map(|one| other_condition(plan, one)).collect();
+        study.other_scenarios.iter().map(|condition| other_condition(plan, condition)).collect();
     let ended = match result.effort.ended {
         SearchEnd::Time => Value::Null,
         SearchEnd::Converged => json!("plateau"),
@@ -105,12 +106,12 @@ fn recommended(result: &SearchResult, study: &Study) -> Value {
     })
 }
 
-fn baseline(plan: &SearchCampaign, one: &Baseline) -> Value {
+fn baseline(plan: &SearchCampaign, reference: &Baseline) -> Value {
     let against: Vec<Value> = plan
         .goals
         .targets
         .iter()
-        .zip(&one.improvements)
+        .zip(&reference.improvements)
         .map(|(target, found)| {
             json!({
                 "objective": target.name,
@@ -120,13 +121,13 @@ fn baseline(plan: &SearchCampaign, one: &Baseline) -> Value {
             })
         })
         .collect();
-    json!({ "name": one.name, "trials": one.trials, "winner_against_it": against })
+    json!({ "name": reference.name, "trials": reference.trials, "winner_against_it": against })
 }
 
 fn other_condition(plan: &SearchCampaign, condition: &OtherScenario) -> Value {
-    let others = condition.others.iter().map(|one| {
-        let mut object = figures(one);
-        object["fails"] = json!(condition.warning(&one.name, plan.baseline_phrase()));
+    let others = condition.others.iter().map(|result| {
+        let mut object = figures(result);
+        object["fails"] = json!(condition.warning(&result.name, plan.baseline_phrase()));
         object
     });
     // `default` is the earlier name of `baseline`.
@@ -140,6 +141,6 @@ fn other_condition(plan: &SearchCampaign, condition: &OtherScenario) -> Value {
     })
 }
 
-fn figures(one: &ScenarioResult) -> Value {
-    json!({ "name": one.name, "client_loss": one.lost, "state_lost": one.state_lost })
+fn figures(result: &ScenarioResult) -> Value {
+    json!({ "name": result.name, "client_loss": result.lost, "state_lost": result.state_lost })
 }

@@ -134,8 +134,10 @@ fn nothing_to_write(system: System, omitted: &[Omission]) -> String {
         return "there is nothing to export: the files have the recommended settings already"
             .to_owned();
     }
-    let lines: Vec<String> =
-        omitted.iter().map(|one| format!("  {}: {}", one.setting, one.reason)).collect();
+    let lines: Vec<String> = omitted
+        .iter()
+        .map(|omission| format!("  {}: {}", omission.setting, omission.reason))
+        .collect();
     format!(
         "none of the changes can be written for {}:\n{}\n  fix: if these are the system and the \
          files of the scenario, follow the reasons above, or import and search again",
@@ -152,7 +154,9 @@ fn worse(headlines: &[String], omitted: &[Omission]) -> String {
     ];
     lines.extend(headlines.iter().map(|headline| format!("  {headline}")));
     lines.extend(
-        omitted.iter().map(|one| format!("  not written: {}: {}", one.setting, one.reason)),
+        omitted
+            .iter()
+            .map(|omission| format!("  not written: {}: {}", omission.setting, omission.reason)),
     );
     lines.push("  fix: keep your settings, or import and search again".to_owned());
     lines.join("\n")
@@ -161,7 +165,8 @@ fn worse(headlines: &[String], omitted: &[Omission]) -> String {
 impl Outcome {
     /// The object of `hms export --to SYSTEM --json`.
     pub fn to_json(&self) -> Value {
-        let omission = |one: &Omission| json!({ "setting": one.setting, "reason": one.reason });
+        let omission =
+            |omitted: &Omission| json!({ "setting": omitted.setting, "reason": omitted.reason });
         json!({
             "text": self.text,
             "files": self.files,
@@ -208,9 +213,9 @@ pub fn export_changes(
     let mut written =
         settings::export(options.system, &translation.request(&changes, &found.settings))?;
     written.files.retain(|file| file.before.as_ref() != Some(&file.after));
-    let omission = |one: &settings::Unsupported| Omission {
-        setting: describe(&one.setting),
-        reason: one.reason.clone(),
+    let omission = |unsupported: &settings::Unsupported| Omission {
+        setting: describe(&unsupported.setting),
+        reason: unsupported.reason.clone(),
     };
     let of_stack = recommendation.parameters.iter().map(|setting| Omission {
         setting: setting.clone(),
@@ -298,7 +303,10 @@ fn read_files(
     let mut found = Found::read(&options.patch)?;
     let command = |paths: &str| {
         let system = options.system.name();
-        let out = options.out.as_ref().map_or(String::new(), |it| format!(" --out {}", quoted(it)));
+        let out = options
+            .out
+            .as_ref()
+            .map_or(String::new(), |folder| format!(" --out {}", quoted(folder)));
         let force = if options.force { " --force" } else { "" };
         format!("hms export {} --to {system} --patch {paths}{out}{force}", quoted(folder))
     };

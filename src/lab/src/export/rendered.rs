@@ -43,7 +43,8 @@ pub(super) fn carry_back(
             export.files.push(FileChange::edited(&before, after));
             continue;
         };
-        let part = parts.iter().find(|part| part.sources.iter().any(|it| it.name == before.name));
+        let part =
+            parts.iter().find(|part| part.sources.iter().any(|source| source.name == before.name));
         let of_chart = patched
             .iter()
             .flat_map(|release| &release.output)

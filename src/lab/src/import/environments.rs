@@ -30,9 +30,9 @@ pub(super) fn find(parts: &[Part]) -> Vec<Set> {
     if !sorter.clash(&all, &all) {
         return vec![all];
     }
-    let has_services = |set: &Set| set.iter().any(|it| !parts[*it].outline.services.is_empty());
+    let has_services = |set: &Set| set.iter().any(|part| !parts[*part].outline.services.is_empty());
     let options = if has_services(&all) { sorter.optional_routes() } else { Set::new() };
-    let required = (&all - &options).into_iter().filter(|it| !parts[*it].outline.is_inert());
+    let required = (&all - &options).into_iter().filter(|part| !parts[*part].outline.is_inert());
     let sets = sorter.split(required.collect(), 0);
     let units = Vec::from_iter(sets.into_iter().map(|set| sorter.unit(set)));
     let mut found: Vec<Set> = Vec::new();
@@ -64,7 +64,8 @@ fn rivals(parts: &[Part]) -> Vec<Set> {
     };
     // As with `kubectl apply`, a file that the user names may replace an object.
     // So may a file of routes, if all files lie in a folder that the user names.
-    let is_flat = parts.iter().all(|it| it.at.is_named() || folder_of(&it.at.path) == it.at.root);
+    let is_flat =
+        parts.iter().all(|part| part.at.is_named() || folder_of(&part.at.path) == part.at.root);
     let is_exempt =
         |part: &Part| part.is_file() && (part.at.is_named() || (is_flat && has_only_routes(part)));
     let mut claimants: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
@@ -90,9 +91,10 @@ fn rivals(parts: &[Part]) -> Vec<Set> {
     let workloads = manifests.flat_map(|part| &part.outline.services).map(String::as_str).collect();
     let names = parts.iter().flat_map(|part| &part.outline.names).collect();
     let signs = Vec::from_iter(parts.iter().map(|part| Signs::of(part, &workloads, &names)));
-    for (index, one) in signs.iter().enumerate() {
-        if one.environment.is_some() || one.part.outline.is_proxy() || !one.part.is_file() {
-            let others = (0..parts.len()).filter(|it| *it != index && one.excludes(&signs[*it]));
+    for (index, ours) in signs.iter().enumerate() {
+        if ours.environment.is_some() || ours.part.outline.is_proxy() || !ours.part.is_file() {
+            let others =
+                (0..parts.len()).filter(|other| *other != index && ours.excludes(&signs[*other]));
             others.for_each(|other| add(index, other));
         }
     }
@@ -175,7 +177,10 @@ impl<'a> Signs<'a> {
         let runs_the_same = !theirs.images.is_empty() && theirs.images.is_subset(&ours.images);
         // Two tiers may run one image.
         let calls = |one: &Outline, other: &Outline| {
-            other.services.iter().any(|it| one.references.contains(it) && !one.names.contains(it))
+            other
+                .services
+                .iter()
+                .any(|service| one.references.contains(service) && !one.names.contains(service))
         };
         let are_tiers = || {
             ours.services.len() == 1
@@ -285,7 +290,7 @@ impl<'a> Sorter<'a> {
         });
         // The loop below would take these too, with a search of all units for each.
         let mut set = seed.set.clone();
-        for unit in nearest_first.iter().filter(|it| it.environment.is_some()) {
+        for unit in nearest_first.iter().filter(|unit| unit.environment.is_some()) {
             if unit.environment == seed.environment && !self.clash(&unit.set, &set) {
                 set.extend(&unit.set);
             }
@@ -293,7 +298,9 @@ impl<'a> Sorter<'a> {
         let mut whole = self.unit(set);
         loop {
             let mut open = nearest_first.clone();
-            open.retain(|it| !it.set.is_subset(&whole.set) && !self.clash(&it.set, &whole.set));
+            open.retain(|unit| {
+                !unit.set.is_subset(&whole.set) && !self.clash(&unit.set, &whole.set)
+            });
             let needed = open.iter().copied().find(|unit| {
                 (unit.environment.is_some() && unit.environment == whole.environment)
                     || !whole.needs.is_disjoint(&unit.names)
@@ -323,17 +330,17 @@ impl<'a> Sorter<'a> {
         };
         let mut others = set.iter().map(|other| &self.parts[*other]);
         others.clone().all(|other| other.at.root != part.at.root)
-            || others.any(|it| {
-                it.at.path == part.at.path
-                    || are_siblings(it, part)
-                    || includes(it, part)
-                    || includes(part, it)
+            || others.any(|other| {
+                other.at.path == part.at.path
+                    || are_siblings(other, part)
+                    || includes(other, part)
+                    || includes(part, other)
             })
     }
 
     fn shared_depth(&self, one: &Set, other: &Set) -> usize {
         let steps =
-            |set: &Set| set.first().map(|it| &self.parts[*it].at.path).into_iter().flatten();
+            |set: &Set| set.first().map(|part| &self.parts[*part].at.path).into_iter().flatten();
         steps(one).zip(steps(other)).take_while(|(one, other)| one == other).count()
     }
 }

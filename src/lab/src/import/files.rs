@@ -97,7 +97,8 @@ impl Found {
             }
             let skipped = found.skipped.len();
             let recognized = found.recognized();
-            let is_empty = |it: &Found| it.recognized() == recognized && !it.has_used(path);
+            let is_empty =
+                |found: &Found| found.recognized() == recognized && !found.has_used(path);
             let earlier = std::mem::take(&mut found.aside);
             found.read_tree(path, path)?;
             while is_empty(&found) && found.read_aside()? {}

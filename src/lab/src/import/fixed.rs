@@ -95,7 +95,9 @@ fn rejected<'a>(
         take_callee(written);
     }
     let rejections = export.unsupported.into_iter();
-    rejections.filter_map(|one| Some((take_callee(&one.setting)?, one.reason))).collect()
+    rejections
+        .filter_map(|rejection| Some((take_callee(&rejection.setting)?, rejection.reason)))
+        .collect()
 }
 
 fn change(scope: Scope, key: &str, value: Value) -> Setting {

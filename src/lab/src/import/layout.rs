@@ -42,7 +42,7 @@ pub(super) fn file_name(path: &Path) -> &str {
 
 /// The folder of a file; `.` for a bare name.
 pub(crate) fn folder_of(file: &Path) -> &Path {
-    file.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."))
+    file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 pub(crate) fn canonical(path: &Path) -> PathBuf {
@@ -85,7 +85,9 @@ pub(super) fn suggests_settings(file: &Path) -> bool {
         || name.contains("-wrapper.")
         || has("cargo.toml pyproject.toml", name);
     (has(endings, name.rsplit('.').next().unwrap_or(name)) && !is_tooling)
-        || ["appsettings", "config", "krakend", "ocelot"].iter().any(|it| name.starts_with(it))
+        || ["appsettings", "config", "krakend", "ocelot"]
+            .iter()
+            .any(|prefix| name.starts_with(prefix))
 }
 
 pub(super) fn is_yaml(file: &Path) -> bool {
@@ -94,7 +96,7 @@ pub(super) fn is_yaml(file: &Path) -> bool {
 
 /// Whether a folder has dependencies, or the output of a build.
 pub(super) fn is_generated(folder: &Path) -> bool {
-    let is_beside = |names: &str| names.split(' ').any(|it| folder.with_file_name(it).exists());
+    let is_beside = |names: &str| names.split(' ').any(|name| folder.with_file_name(name).exists());
     match file_name(folder) {
         "node_modules" | "site-packages" | "__pycache__" => true,
         "vendor" => is_beside("go.mod composer.json Gemfile Cargo.toml"),
@@ -112,7 +114,7 @@ pub(super) fn is_aside(folder: &Path) -> bool {
         "test" => !environments.any(|name| folder.with_file_name(name).is_dir()),
         name => {
             has(ASIDE, name.trim_start_matches('_'))
-                || name.strip_suffix("-manifests").is_some_and(|it| has(ASIDE, it))
+                || name.strip_suffix("-manifests").is_some_and(|stem| has(ASIDE, stem))
         }
     }
 }
@@ -121,7 +123,8 @@ pub(super) fn is_aside(folder: &Path) -> bool {
 pub(super) fn environment(path: &Path) -> Option<&'static str> {
     path.iter().rev().filter_map(|part| part.to_str()).find_map(|part| {
         let is_named = |names: &&str| part.split(['-', '_', '.']).any(|word| has(names, word));
-        let usual = ENVIRONMENTS.into_iter().find(is_named).and_then(|it| it.split(' ').next());
+        let usual =
+            ENVIRONMENTS.into_iter().find(is_named).and_then(|synonyms| synonyms.split(' ').next());
         usual.or(["test", "local"].into_iter().find(|name| *name == part))
     })
 }

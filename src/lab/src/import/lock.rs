@@ -227,7 +227,8 @@ impl Lock {
         let places = places.chain(self.objects.iter_mut().map(|object| &mut object.place));
         let places =
             places.chain(self.origins.iter_mut().flat_map(|(place, origin)| [place, origin]));
-        let files = places.map(|it| &mut it.file).chain(self.unread.iter_mut().map(|it| &mut it.0));
+        let files =
+            places.map(|place| &mut place.file).chain(self.unread.iter_mut().map(|it| &mut it.0));
         for file in files {
             let changed = change(Path::new(file)).display().to_string();
             // The comments of the stack name files too.
@@ -256,7 +257,8 @@ impl Lock {
         let wrong = |cause: String| {
             bad(&path.display().to_string(), &cause, "restore it, or import the system again")
         };
-        let text = hms_inputs::text_files::read_text(&path).map_err(|it| wrong(it.to_string()))?;
+        let text =
+            hms_inputs::text_files::read_text(&path).map_err(|error| wrong(error.to_string()))?;
         let mut lock: Lock = serde_json::from_str(&text)
             .map_err(|error| wrong(format!("it is damaged: {error}")))?;
         lock.change_paths(|file| {
@@ -269,19 +271,22 @@ impl Lock {
     /// Where the files state a setting of the stack.
     pub(crate) fn place(&self, scope: &Scope, key: &str) -> Option<Place> {
         let scope = scope.to_string();
-        let found = self.places.iter().find(|(own, name, _)| *own == scope && name == key);
+        let found =
+            self.places.iter().find(|(known_scope, name, _)| *known_scope == scope && name == key);
         found.map(|(_, _, place)| place.clone())
     }
 
     /// The field of a service that is most like a key, or else the object with its pods.
     pub(crate) fn place_near(&self, service: &str, key: &str) -> Option<Place> {
         let objects = || self.objects.iter().filter(|object| object.subjects.contains(service));
-        let fields = objects().flat_map(|it| it.fields.iter().map(move |field| (it, field)));
+        let fields =
+            objects().flat_map(|object| object.fields.iter().map(move |field| (object, field)));
         let rated =
             fields.map(|(object, field)| (likeness(key, &field.path), object.place_of(field)));
         let best = rated.rev().max_by_key(|(words, _)| *words).filter(|(words, _)| *words > 0);
-        let has_pods =
-            |it: &&Object| it.fields.iter().any(|it| it.path.starts_with("spec.template"));
+        let has_pods = |object: &&Object| {
+            object.fields.iter().any(|field| field.path.starts_with("spec.template"))
+        };
         best.map(|(_, place)| place).or_else(|| Some(objects().find(has_pods)?.place.clone()))
     }
 }

@@ -76,13 +76,15 @@ impl Menu<'_> {
                 || self.request.has_model
                 || !self.found.traces.is_empty();
             if groups.len() < 2 || (is_decided && !is_ambiguous) {
-                let workloads = outlines().flat_map(|it| it.services.iter().cloned()).collect();
+                let workloads =
+                    outlines().flat_map(|outline| outline.services.iter().cloned()).collect();
                 let namespaces = self.request.namespaces.iter().cloned().collect();
                 choices.push(Choice { set, group: Group { namespaces, workloads } });
                 continue;
             }
             for group in groups {
-                let set = set.iter().copied().filter(|it| group.needs(&self.parts[*it].outline));
+                let set =
+                    set.iter().copied().filter(|index| group.needs(&self.parts[*index].outline));
                 let choice = Choice { set: set.collect(), group };
                 if !choices.contains(&choice) {
                     choices.push(choice);
@@ -90,8 +92,10 @@ impl Menu<'_> {
             }
         }
         choices.sort_by_cached_key(|choice| {
-            let is_prod = choice.set.iter().any(|it| self.parts[*it].environment() == Some("prod"));
-            let has_pods = choice.set.iter().any(|it| !self.parts[*it].outline.images.is_empty());
+            let is_prod =
+                choice.set.iter().any(|index| self.parts[*index].environment() == Some("prod"));
+            let has_pods =
+                choice.set.iter().any(|index| !self.parts[*index].outline.images.is_empty());
             std::cmp::Reverse((
                 is_prod && has_pods,
                 choice.group.workloads.len(),
@@ -101,11 +105,12 @@ impl Menu<'_> {
         });
         // Many versions of one system must not crowd the others out of the list.
         let mut versions: BTreeMap<_, usize> = BTreeMap::new();
-        let (mut first, rest): (Vec<Choice>, Vec<Choice>) = choices.into_iter().partition(|it| {
-            let count = versions.entry(it.group.workloads.clone()).or_default();
-            *count += 1;
-            *count <= ITEMS_SHOWN
-        });
+        let (mut first, rest): (Vec<Choice>, Vec<Choice>) =
+            choices.into_iter().partition(|choice| {
+                let count = versions.entry(choice.group.workloads.clone()).or_default();
+                *count += 1;
+                *count <= ITEMS_SHOWN
+            });
         first.extend(rest);
         first
     }
@@ -204,7 +209,7 @@ impl Menu<'_> {
             .parts
             .iter()
             .zip(0..)
-            .filter(|(it, at)| !it.outline.is_inert() && !is_offered(*at));
+            .filter(|(part, at)| !part.outline.is_inert() && !is_offered(*at));
         let rest = BTreeSet::from_iter(rest.map(|(part, _)| part.at.path.display().to_string()));
         if !rest.is_empty() {
             list += &format!("\n  add those that you apply of {}", summary(&rest, "other file"));
@@ -231,7 +236,9 @@ impl Menu<'_> {
             return self.request.paths.iter().map(PathBuf::as_path).collect();
         }
         let found = self.found;
-        let others = (0..self.parts.len()).filter(|it| !set.contains(it)).map(|it| &self.parts[it]);
+        let others = (0..self.parts.len())
+            .filter(|index| !set.contains(index))
+            .map(|index| &self.parts[index]);
         let others =
             others.filter(|part| !part.outline.is_inert()).chain(self.broken).map(|part| &part.at);
         let packages = found.kustomizations.iter().chain(found.charts.iter().map(|it| &it.0));
@@ -239,7 +246,7 @@ impl Menu<'_> {
         let mut paths = Vec::new();
         for part in set.iter().map(|index| &self.parts[*index]) {
             if part.is_file() {
-                paths.extend(Some(widest(&part.at, &foreign)).filter(|it| !paths.contains(it)));
+                paths.extend(Some(widest(&part.at, &foreign)).filter(|path| !paths.contains(path)));
                 continue;
             }
             let folder = folder_of(&part.at.path);
@@ -267,7 +274,8 @@ impl Menu<'_> {
 /// The outermost folder from which a search finds this file and none of `foreign`, or the file.
 fn widest<'a>(file: &'a Located, foreign: &[&PathBuf]) -> &'a Path {
     let mut widest = file.path.as_path();
-    for folder in file.path.ancestors().skip(1).take_while(|it| it.starts_with(&file.root)) {
+    for folder in file.path.ancestors().skip(1).take_while(|folder| folder.starts_with(&file.root))
+    {
         if layout::is_aside(widest) || foreign.iter().any(|path| path.starts_with(folder)) {
             break;
         }

@@ -94,9 +94,11 @@ impl Column {
 }
 
 fn read_column(mut file: &File, group: &RowGroupMetadata, field: &Field) -> PolarsResult<Column> {
-    let (mut pages, mut types) = (Vec::new(), Vec::new());
+    let mut pages = Vec::new();
+    let mut types = Vec::new();
     for chunk in group.columns_under_root_iter(&field.name).into_iter().flatten() {
-        let (range, mut bytes) = (chunk.byte_range(), Vec::new());
+        let range = chunk.byte_range();
+        let mut bytes = Vec::new();
         file.seek(SeekFrom::Start(range.start))?;
         file.take(range.end - range.start).read_to_end(&mut bytes)?;
         let reader = PageReader::new(Cursor::new(bytes.into()), chunk, Vec::new(), PAGE_BYTES_MAX);

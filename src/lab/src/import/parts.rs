@@ -185,11 +185,13 @@ pub(super) fn assemble(
     notes: &mut Vec<Note>,
 ) -> Result<Vec<Part>, BadInput> {
     let overlays = Vec::from_iter(found.kustomizations.iter().map(|at| Overlay::scan(&at.path)));
-    let inputs = |it: &Overlay| Vec::from_iter(it.inputs[1..].iter().map(|path| canonical(path)));
+    let inputs =
+        |overlay: &Overlay| Vec::from_iter(overlay.inputs[1..].iter().map(|path| canonical(path)));
     let loaded = BTreeSet::from_iter(overlays.iter().flat_map(inputs));
-    let usable = overlays.iter().filter(|it| it.obstacle.is_none() && !it.is_component);
+    let usable =
+        overlays.iter().filter(|overlay| overlay.obstacle.is_none() && !overlay.is_component);
     let bases = BTreeSet::from_iter(usable.flat_map(inputs));
-    let folders = BTreeSet::from_iter(overlays.iter().map(|it| folder_of(&it.file)));
+    let folders = BTreeSet::from_iter(overlays.iter().map(|overlay| folder_of(&overlay.file)));
     let mut unlisted = Vec::new();
     let mut parts = of_files(found);
     parts.retain(|part| {
@@ -294,7 +296,7 @@ fn releases(found: &Found) -> Vec<(&Located, Vec<PathBuf>)> {
 
     for (at, named) in &found.charts {
         let is_library =
-            |it: Source| it.text.lines().any(|line| line.trim_end() == "type: library");
+            |chart: Source| chart.text.lines().any(|line| line.trim_end() == "type: library");
         if read_source(&at.path).is_ok_and(is_library) {
             continue;
         }
@@ -316,7 +318,8 @@ fn releases(found: &Found) -> Vec<(&Located, Vec<PathBuf>)> {
             let is_of_overlay = layout::kustomization_in(folder_of(file)).is_some();
             let may_be =
                 (found.charts.len() == 1 && !is_of_overlay) || meant == Some(file_name(folder));
-            let fits = |values| defaults.as_ref().is_ok_and(|it| helm::overrides(&values, it));
+            let fits =
+                |values| defaults.as_ref().is_ok_and(|defaults| helm::overrides(&values, defaults));
             may_be && read_source(file).is_ok_and(fits)
         };
         for file in found.values.iter().filter(|file| is_own(file)) {

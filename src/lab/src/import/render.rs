@@ -108,7 +108,8 @@ impl Overlay {
             // Patches can move an address from anywhere into the path of a transformer.
             for index in first_input..self.inputs.len() {
                 let source = read_source(&self.inputs[index])?;
-                let mut code = source.text.lines().filter(|it| !it.trim_start().starts_with('#'));
+                let mut code =
+                    source.text.lines().filter(|line| !line.trim_start().starts_with('#'));
                 if code.any(|line| line.contains("://")) {
                     self.refuse_download(source.place(0));
                 }
@@ -305,7 +306,8 @@ impl<'a> Renderer<'a> {
         }
         // Files need no threads to drain them, and no child of the program can hold them open.
         let scratch = tempfile::tempdir()?;
-        let [out, errors, nothing] = ["out", "errors", "none"].map(|it| scratch.path().join(it));
+        let [out, errors, nothing] =
+            ["out", "errors", "none"].map(|name| scratch.path().join(name));
         let mut command = Command::new(program);
         command.args(arguments).current_dir(scratch.path()).stdin(Stdio::null());
         command.stdout(File::create(&out)?).stderr(File::create(&errors)?);
@@ -318,7 +320,8 @@ impl<'a> Renderer<'a> {
             _ => Failure::Io(error),
         })?;
         let start = Instant::now();
-        let is_large = |file: &Path| file.metadata().is_ok_and(|it| it.len() > MAX_BYTES as u64);
+        let is_large =
+            |file: &Path| file.metadata().is_ok_and(|metadata| metadata.len() > MAX_BYTES as u64);
         let read = |file| fs::read(file).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
         let failure = loop {
             match child.try_wait() {
@@ -360,7 +363,8 @@ fn fix(failure: &Failure, programs: &str, line: &str) -> String {
 /// which may be secrets.
 fn cause(stderr: &str) -> Option<String> {
     let error = stderr.split_once("Error: ").map_or(stderr, |(_, error)| error);
-    let lines = error.lines().filter(|it| !it.starts_with('#') && !it.starts_with("Use --debug"));
+    let lines =
+        error.lines().filter(|line| !line.starts_with('#') && !line.starts_with("Use --debug"));
     let text = Vec::from_iter(lines.flat_map(str::split_whitespace)).join(" ");
     let dumps = ["{\"", "map[", "apiVersion:", "literal sources"];
     let end = dumps.iter().filter_map(|start| text.find(start)).min().unwrap_or(text.len());

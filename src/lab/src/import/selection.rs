@@ -68,7 +68,7 @@ impl Selection {
             selection.parts.into_iter().partition(|part| part.error.is_some());
         broken.sort_by_key(|part| part.environment() != Some("prod"));
         let mut fatal =
-            broken.iter().filter(|it| it.at.is_named() || !parts.iter().any(has_substance));
+            broken.iter().filter(|part| part.at.is_named() || !parts.iter().any(has_substance));
         if let Some(error) = fatal.find_map(|part| part.error.clone()) {
             return Err(error);
         }
@@ -115,7 +115,8 @@ impl Selection {
 
     /// The paths that select these parts again.
     pub(super) fn paths(&self) -> Vec<PathBuf> {
-        let paths = self.parts.iter().flat_map(|it| [&it.at.path].into_iter().chain(it.values()));
+        let paths =
+            self.parts.iter().flat_map(|part| [&part.at.path].into_iter().chain(part.values()));
         paths.cloned().collect()
     }
 
@@ -152,7 +153,8 @@ impl Selection {
         let mut parts = parts::of_files(found);
         let target = request.target.filter(|system| *system != System::Kubernetes);
         parts.retain(|part| {
-            target.is_some() && part.sources.iter().any(|it| settings::system_of(it) == target)
+            target.is_some()
+                && part.sources.iter().any(|source| settings::system_of(source) == target)
         });
         if parts.is_empty() {
             parts = parts::assemble(found, request.namespaces, renderer, &mut notes)?;
@@ -201,9 +203,9 @@ impl Selection {
         for system in [System::Envoy, System::Haproxy, System::Nginx] {
             let is_own = |part: &Part| part.outline.system == Some(system);
             let own = || self.parts.iter().filter(|part| is_own(part));
-            if own()
-                .any(|it| it.outline.has_routes || (it.at.is_named() && !found.traces.is_empty()))
-            {
+            if own().any(|part| {
+                part.outline.has_routes || (part.at.is_named() && !found.traces.is_empty())
+            }) {
                 continue;
             }
             let sources = Vec::from_iter(own().flat_map(|part| part.sources.clone()));
@@ -212,7 +214,8 @@ impl Selection {
                 let heading = format!("files of {} that lead to no known service", system.name());
                 let names = sources.iter().map(|source| &source.name);
                 self.notes.extend(Note::listing(NoteKind::Ignored, &heading, names));
-                self.notes.extend(read.notes.into_iter().filter(|it| it.kind == NoteKind::Ignored));
+                self.notes
+                    .extend(read.notes.into_iter().filter(|note| note.kind == NoteKind::Ignored));
                 self.parts.retain(|part| !is_own(part));
             }
         }
@@ -223,8 +226,10 @@ impl Selection {
 fn pardon_fragments(parts: &mut [Part]) {
     let broken = parts.iter().filter(|part| part.error.is_some() && part.is_file());
     for system in BTreeSet::from_iter(broken.filter_map(|part| part.outline.system)) {
-        let own = Vec::from_iter(parts.iter_mut().filter(|it| it.outline.system == Some(system)));
-        if settings::read(&Vec::from_iter(own.iter().flat_map(|it| it.sources.clone()))).is_ok() {
+        let own =
+            Vec::from_iter(parts.iter_mut().filter(|part| part.outline.system == Some(system)));
+        if settings::read(&Vec::from_iter(own.iter().flat_map(|part| part.sources.clone()))).is_ok()
+        {
             own.into_iter().for_each(|part| part.error = None);
         }
     }
@@ -252,7 +257,7 @@ fn choose_namespaces(
         return Err(bad("--namespace", &cause, &fix));
     }
     if chosen.iter().all(|name| !seen.contains(name))
-        && seen.iter().all(|it| it == namespaces::DEFAULT)
+        && seen.iter().all(|name| name == namespaces::DEFAULT)
     {
         // Only the traces know where these manifests were applied.
         parts.clone_from_slice(&unmarked);
@@ -272,8 +277,9 @@ pub(super) fn check_has_services(
 ) -> Result<(), BadInput> {
     const NOTES_SHOWN: usize = 6;
     const NOTE_LENGTH: usize = 200;
-    let is_stated =
-        |it: &settings::Setting| it.place.is_some() && it.scope != settings::Scope::Stack;
+    let is_stated = |setting: &settings::Setting| {
+        setting.place.is_some() && setting.scope != settings::Scope::Stack
+    };
     if !read.services.is_empty() || !read.routed.is_empty() || read.settings.iter().any(is_stated) {
         return Ok(());
     }

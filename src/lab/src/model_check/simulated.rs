@@ -76,9 +76,11 @@ pub(super) fn simulate(
 impl Tally {
     fn add_run(&mut self, trial: &Trial, stop: Stop<'_>) -> Result<(), RunError> {
         let places = Placement::new(&trial.scenario);
-        let (limits, warm) = (trial.limits(), Instant::ZERO + trial.scenario.run.warmup);
+        let limits = trial.limits();
+        let warm = Instant::ZERO + trial.scenario.run.warmup;
         let mut simulation = trial.simulation();
-        let (mut until, mut events_of_warmup) = (Instant::ZERO, 0);
+        let mut until = Instant::ZERO;
+        let mut events_of_warmup = 0;
         // A large system has enough events long before the end of its first run.
         while until < limits.until && simulation.events() - events_of_warmup < EVENTS_ENOUGH {
             until = (until + STEP).min(limits.until);

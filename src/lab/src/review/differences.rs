@@ -103,16 +103,19 @@ impl Difference<'_> {
             format!("\"{key}\": {{"),
             format!("\"{key}\": ["),
         ];
-        let mut known =
-            old.objects.iter().filter(|it| it.name == object.name).flat_map(|it| &it.fields);
+        let mut known = old
+            .objects
+            .iter()
+            .filter(|earlier| earlier.name == object.name)
+            .flat_map(|earlier| &earlier.fields);
         let is_copied = object.name == System::Envoy.name()
             && edits.iter().any(|edit| edit.topic() == "route")
-            && (key == "retry_on" || known.any(|it| it.digest == field.digest));
+            && (key == "retry_on" || known.any(|earlier| earlier.digest == field.digest));
         let mut companions =
-            COMPANIONS.iter().filter(|(key, _)| edits.iter().any(|it| it.key.starts_with(key)));
+            COMPANIONS.iter().filter(|(key, _)| edits.iter().any(|edit| edit.key.starts_with(key)));
         object.is_file()
             && (is_copied
-                || openers.iter().any(|it| is(it))
+                || openers.iter().any(|opener| is(opener))
                 || companions.any(|(_, lines)| lines.split('|').any(is)))
     }
 
@@ -120,14 +123,15 @@ impl Difference<'_> {
     fn is_explained_by(&self, edit: &Edit, sources: &[&Difference<'_>]) -> bool {
         let Difference { lock, object, field, .. } = self;
         // In flow style, other fields share the line of a setting.
-        let is_alone = || object.fields.iter().filter(|it| it.line == field.line).count() == 1;
+        let is_alone =
+            || object.fields.iter().filter(|other| other.line == field.line).count() == 1;
         if (object.is_file() || field.path.contains("annotations"))
             && lock.place(&edit.scope, &edit.key) == Some(object.place_of(field))
             && is_alone()
         {
             return true;
         }
-        let own = || sources.iter().filter(|it| it.object.name == object.name);
+        let own = || sources.iter().filter(|source| source.object.name == object.name);
         // Several workloads and an autoscaler make up one service.
         let may_share = sources.is_empty() || matches!(edit.scope, Scope::Service(_));
         let is_of_object = own().next().is_some()
@@ -136,7 +140,7 @@ impl Difference<'_> {
             && self.has_topic_of(edit)
             && (field.is_modelled
                 || block_of(&edit.key).is_some_and(|block| field.path.contains(block))
-                || (own().any(|it| it.field.path == field.path) && is_alone()))
+                || (own().any(|source| source.field.path == field.path) && is_alone()))
     }
 }
 
@@ -188,13 +192,18 @@ pub(super) fn has_cause(edit: &Edit, differences: &[Difference<'_>]) -> bool {
 /// The line that states an edit, or else the difference that is most like it.
 pub(super) fn locate(edit: &Edit, new: &Lock, differences: &[Difference<'_>]) -> Option<Place> {
     new.place(&edit.scope, &edit.key).or_else(|| {
-        let own = differences
-            .iter()
-            .filter(|it| edit.service().is_none_or(|name| it.object.is_about(name)));
-        let best = own.rev().max_by_key(|it| {
-            (it.has_topic_of(edit), likeness(&edit.key, &it.field.path), it.field.is_modelled)
+        let own = differences.iter().filter(|difference| {
+            edit.service().is_none_or(|name| difference.object.is_about(name))
         });
-        best.map(|it| it.place.clone()).or_else(|| new.place_near(edit.service()?, &edit.key))
+        let best = own.rev().max_by_key(|difference| {
+            (
+                difference.has_topic_of(edit),
+                likeness(&edit.key, &difference.field.path),
+                difference.field.is_modelled,
+            )
+        });
+        best.map(|difference| difference.place.clone())
+            .or_else(|| new.place_near(edit.service()?, &edit.key))
     })
 }
 
@@ -205,27 +214,28 @@ pub(super) fn not_modelled(
     all_edits: &[Edit],
 ) -> Vec<Remark> {
     let edits = Vec::from_iter(all_edits.iter().map(|edit| {
-        let placed = differences.iter().filter(|it| edit.place.as_ref() == Some(&it.place));
-        (edit, Vec::from_iter(placed.filter(|it| it.has_topic_of(edit))))
+        let placed =
+            differences.iter().filter(|difference| edit.place.as_ref() == Some(&difference.place));
+        (edit, Vec::from_iter(placed.filter(|difference| difference.has_topic_of(edit))))
     }));
     let is_target = |field: &Field| TARGETS.iter().any(|part| field.path.contains(part));
-    let (explained, rest): (Vec<_>, Vec<_>) = differences.iter().partition(|it| {
-        !is_target(it.field)
-            && edits.iter().any(|(edit, sources)| it.is_explained_by(edit, sources))
+    let (explained, rest): (Vec<_>, Vec<_>) = differences.iter().partition(|difference| {
+        !is_target(difference.field)
+            && edits.iter().any(|(edit, sources)| difference.is_explained_by(edit, sources))
     });
     let mut left: BTreeMap<&str, BTreeMap<(bool, String), &Place>> = BTreeMap::new();
     for difference @ Difference { lock, object, field, place } in rest {
         // An object that comes or goes with its settings also has to say what they are for.
         let is_address = field.path.ends_with("apiVersion")
-            || (field.is_modelled && [".host", "Ref"].iter().any(|it| field.path.contains(it)));
+            || (field.is_modelled && [".host", "Ref"].iter().any(|part| field.path.contains(part)));
         let is_whole =
-            locks.iter().any(|lock| lock.objects.iter().all(|it| it.name != object.name));
+            locks.iter().any(|lock| lock.objects.iter().all(|other| other.name != object.name));
         let is_frame = (is_address && !is_target(field) && is_whole)
             || (std::ptr::eq(*lock, locks[1])
                 && (is_followed(locks[0], object, field, all_edits)
                     || difference.is_scaffold(locks[0], all_edits)));
         if field.path.is_empty()
-            || (is_frame && explained.iter().any(|it| it.object.name == object.name))
+            || (is_frame && explained.iter().any(|other| other.object.name == object.name))
         {
             continue;
         }
@@ -262,7 +272,7 @@ fn block_of(key: &str) -> Option<&'static str> {
 
 /// The first line of a proxy's file that has moved: it may mean something else there.
 pub(super) fn moved(locks: [&Lock; 2], differences: &[Difference<'_>]) -> Option<Remark> {
-    let changed = BTreeSet::from_iter(differences.iter().map(|it| it.field.digest));
+    let changed = BTreeSet::from_iter(differences.iter().map(|difference| difference.field.digest));
     let [old, new] = locks.map(|lock| {
         let files = lock.objects.iter().filter(|object| object.is_file());
         let lines = files.flat_map(|file| file.fields.iter().map(move |line| (file, line)));

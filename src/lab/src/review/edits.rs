@@ -88,7 +88,8 @@ impl Edit {
     }
 
     pub(super) fn text(&self) -> String {
-        let [before, after] = self.values.each_ref().map(|it| it.as_deref().unwrap_or("unset"));
+        let [before, after] =
+            self.values.each_ref().map(|value| value.as_deref().unwrap_or("unset"));
         format!("{} {before} → {after}", self.key).replace('"', "")
     }
 }
@@ -130,7 +131,7 @@ pub(super) fn of_stack(model: &Inputs, old: Configuration, new: Configuration) -
         edits.push(of_all("system", values, Action::Systems(Arc::new(new))));
     }
     for ((known, before), (_, value)) in pairs.filter(|(old, new)| old.1 != new.1) {
-        let values = [before, value].map(|it| it.to_string());
+        let values = [before, value].map(|value| value.to_string());
         edits.push(of_all(known.name, values, Action::Parameter { value, is_of_system }));
     }
     edits
@@ -139,12 +140,16 @@ pub(super) fn of_stack(model: &Inputs, old: Configuration, new: Configuration) -
 /// Likewise for the keys of services and loads.
 pub(super) fn of_scenario(model: &Inputs, old: &Lock, new: &Lock) -> Vec<Edit> {
     let scenario = model.stated_scenario();
-    let services = scenario.services.iter().enumerate().map(|(index, own)| {
-        (format!("service[{index}]"), own, [old, new].map(|it| it.services.get(&own.name)))
+    let services = scenario.services.iter().enumerate().map(|(index, service)| {
+        (
+            format!("service[{index}]"),
+            service,
+            [old, new].map(|lock| lock.services.get(&service.name)),
+        )
     });
-    let loads = scenario.loads.iter().enumerate().map(|(index, own)| {
-        let entry = &scenario.services[own.service.index()];
-        (format!("load[{index}]"), entry, [old, new].map(|it| it.loads.get(&own.name)))
+    let loads = scenario.loads.iter().enumerate().map(|(index, load)| {
+        let entry = &scenario.services[load.service.index()];
+        (format!("load[{index}]"), entry, [old, new].map(|lock| lock.loads.get(&load.name)))
     });
     let mut edits = Vec::new();
     for (table, service, sides) in services.chain(loads) {

@@ -193,7 +193,7 @@ impl<'g, 'a> Judgement<'g, 'a> {
         });
         let first_difference = |grid: &Grid<'_>, side, site| {
             let mut pairs = grid.readings(side, site).iter().zip(grid.readings(after, site));
-            pairs.position(|(own, changed)| own.impact != changed.impact)
+            pairs.position(|(reading, changed)| reading.impact != changed.impact)
         };
         for cases in [0, CASES_TO_ACT] {
             grid.run(&sides, near.iter().take(SITES_TRIED).map(|site| (*site, cases)))?;

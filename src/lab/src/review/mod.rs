@@ -252,7 +252,9 @@ fn reached_groups(model: &Inputs, groups: &[Group], not_judged: &mut Vec<Remark>
 
 fn headline(verdict: Verdict, findings: &[Finding], cells: &[Cell]) -> String {
     let cases = counted(cells.iter().map(|cell| cell.cases).sum(), "case");
-    let first = findings.first().map(|it| it.sentence[..1].to_lowercase() + &it.sentence[1..]);
+    let first = findings
+        .first()
+        .map(|finding| finding.sentence[..1].to_lowercase() + &finding.sentence[1..]);
     match (verdict, first) {
         (Verdict::Risks, Some(first)) => format!("The greatest risk: {first}"),
         (Verdict::Risks, None) => format!("No fault hurt users much in {cases}."),

@@ -158,13 +158,13 @@ fn read_files(
         Lock::new(stated.clone(), &old.namespaces, &selection.unread(&found, file), old.format);
     routes::renumber(&mut new);
     check_is_running(old, &new).map_err(|error| origins.blame(error))?;
-    let is_known = |object: &Object| old.objects.iter().any(|it| it.name == object.name);
+    let is_known = |object: &Object| old.objects.iter().any(|earlier| earlier.name == object.name);
     let is_unchanged = !new.objects.is_empty() && differences(old, &new).is_empty();
     // Many systems have a `frontend`.
     let shared = new.services.values().filter(|keys| keys.contains_key("replicas")).count();
     let is_chance = shared < stated.foreign.len()
         && (2 * shared < new.services.len() || !old.objects.is_empty())
-        && 2 * new.objects.iter().filter(|it| is_known(it)).count() < new.objects.len();
+        && 2 * new.objects.iter().filter(|object| is_known(object)).count() < new.objects.len();
     if is_unchanged || (stated.is_related && !is_chance) {
         check_is_reachable(old, &new).map_err(|error| origins.blame(error))?;
         return Ok((new, origins));
@@ -198,10 +198,10 @@ fn check_is_running(old: &Lock, new: &Lock) -> Result<(), BadInput> {
     for service in new.services.keys().filter(has_stopped) {
         for object in &new.objects {
             let mut versions =
-                old.objects.iter().filter(|it| it.name == object.name).chain([object]);
-            if let Some(field) = object.fields.iter().find(|it| it.path == "spec.replicas")
+                old.objects.iter().filter(|earlier| earlier.name == object.name).chain([object]);
+            if let Some(field) = object.fields.iter().find(|field| field.path == "spec.replicas")
                 && field.digest == new.format.digest("0")
-                && versions.any(|it| it.is_about(service))
+                && versions.any(|version| version.is_about(service))
             {
                 return Err(BadInput {
                     place: object.place_of(field),
@@ -251,9 +251,12 @@ fn check_is_reachable(old: &Lock, new: &Lock) -> Result<(), BadInput> {
 /// A forgotten file would look like the removal of all its settings.
 fn check_is_complete(path: &Path, sides: [(&Lock, &Configuration); 2]) -> Result<(), Error> {
     let [(old, old_stack), (new, new_stack)] = sides;
-    let services = Vec::from_iter(new.services.keys().filter(|it| runs(old, it) && !runs(new, it)));
-    let systems =
-        Vec::from_iter(old_stack.systems.iter().filter(|it| !new_stack.systems.contains(it)));
+    let services = Vec::from_iter(
+        new.services.keys().filter(|service| runs(old, service) && !runs(new, service)),
+    );
+    let systems = Vec::from_iter(
+        old_stack.systems.iter().filter(|system| !new_stack.systems.contains(system)),
+    );
     let cause = match (&services[..], &systems[..]) {
         ([], []) => return Ok(()),
         ([], _) => {
@@ -274,8 +277,9 @@ fn stack_to_replace(
 ) -> Result<Configuration, Error> {
     let own = model.stack();
     if new.systems.iter().all(|system| own.systems.contains(system)) {
-        let is_head =
-            |line: &&str| ["version ", "extends ", "system "].iter().any(|it| line.starts_with(it));
+        let is_head = |line: &&str| {
+            ["version ", "extends ", "system "].iter().any(|key| line.starts_with(key))
+        };
         return parse_stack(&Vec::from_iter(text.lines().filter(is_head)).join("\n"));
     }
     Ok(Configuration { overrides: Overrides::default(), ..own.clone() })
@@ -294,14 +298,14 @@ fn groups(edits: Vec<Edit>) -> Vec<Group> {
 }
 
 fn describe(name: &str, edits: &[Edit]) -> Change {
-    let values = edits.iter().map(|it| {
-        format!("{} {} {}\n", it.scope, it.key, it.values[1].as_deref().unwrap_or_default())
+    let values = edits.iter().map(|edit| {
+        format!("{} {} {}\n", edit.scope, edit.key, edit.values[1].as_deref().unwrap_or_default())
     });
     let digest = blake3::hash(String::from_iter(BTreeSet::from_iter(values)).as_bytes()).to_hex();
     let name =
         name.replace(|sign: char| !sign.is_ascii_alphanumeric() && !"._-".contains(sign), "_");
     // Files state many defaults beside the value that matters.
-    let mut shown = Vec::from_iter(edits.iter().filter(|it| it.values[0] != it.values[1]));
+    let mut shown = Vec::from_iter(edits.iter().filter(|edit| edit.values[0] != edit.values[1]));
     if shown.is_empty() {
         shown.extend(edits);
     }
@@ -310,9 +314,9 @@ fn describe(name: &str, edits: &[Edit]) -> Change {
         (Scope::Calls { .. }, Some(name)) => format!("calls to {name}"),
         (Scope::Calls { .. }, None) => "all services".to_owned(),
     };
-    let texts = shown.iter().map(|it| it.text());
+    let texts = shown.iter().map(|edit| edit.text());
     // No single line shows what is accepted with a change of the whole stack.
-    let text = if shown.iter().all(|it| it.scope == Scope::ALL_CALLS) {
+    let text = if shown.iter().all(|edit| edit.scope == Scope::ALL_CALLS) {
         Vec::from_iter(texts).join(", ")
     } else {
         listed(BTreeSet::from_iter(texts))

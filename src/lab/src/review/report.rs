@@ -92,7 +92,7 @@ impl Review {
         let columns = self.columns();
         let headings = ["service"].into_iter().chain(columns.iter().map(|fault| fault.title()));
         let mut rows = vec![headings.map(str::to_owned).collect()];
-        for cells in self.cells.chunk_by(|one, next| one.service == next.service) {
+        for cells in self.cells.chunk_by(|cell, next| cell.service == next.service) {
             let Some(service) = cells[0].service.clone() else { continue };
             let text = |fault: &Fault| {
                 cells
@@ -109,7 +109,8 @@ impl Review {
     pub fn lists(&self) -> Vec<(&'static str, Vec<Remark>)> {
         let changes = |is_accepted| {
             let own = self.changes.iter().filter(|change| change.is_accepted == is_accepted);
-            own.map(|it| Remark { text: it.text.clone(), place: it.place.clone() }).collect()
+            own.map(|change| Remark { text: change.text.clone(), place: change.place.clone() })
+                .collect()
         };
         let mut lists = vec![
             ("Blocked", self.blocked.clone()),

@@ -208,7 +208,7 @@ fn locate(model: &Inputs, file: &Path, lock: &Lock, scope: &Scope, key: &str) ->
     let near = if matches!(scope, Scope::Service(_)) && key != "name" { key } else { "route" };
     let stated = lock.place(scope, key).or_else(|| lock.place_near(service, near));
     stated.map(|place| Origins::from_iter(lock.origins.clone()).of(&place)).or_else(|| {
-        let index = model.scenario().services.iter().position(|it| it.name == service)?;
+        let index = model.scenario().services.iter().position(|known| known.name == service)?;
         let line_of =
             |key| hms_scenario::line_of(model.scenario_text(), &format!("service[{index}].{key}"));
         Some(Place {

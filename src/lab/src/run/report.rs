@@ -119,13 +119,13 @@ fn changes(scenario: &Scenario, outcome: &Outcome) -> Value {
             "steps": Value::from_iter(steps),
         })
     });
-    let adaptations = changes.adaptations.iter().map(|one| {
+    let adaptations = changes.adaptations.iter().map(|adaptation| {
         json!({
-            "at": one.at.as_secs_f64(),
-            "steps": one.steps,
-            "seconds": one.took.as_secs_f64(),
-            "converged": one.has_converged,
-            "losses": one.losses,
+            "at": adaptation.at.as_secs_f64(),
+            "steps": adaptation.steps,
+            "seconds": adaptation.took.as_secs_f64(),
+            "converged": adaptation.has_converged,
+            "losses": adaptation.losses,
         })
     });
     let blame = changes.blame.iter().map(|(name, (value, place))| {

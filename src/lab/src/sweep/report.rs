@@ -17,7 +17,8 @@ pub fn to_json(campaign: &Campaign, overview: &Overview, wall: Duration) -> Valu
                 .iter()
                 .enumerate()
                 .map(|(position, definition)| {
-                    let (mean, difference) = (found.means[position], found.differences[position]);
+                    let mean = found.means[position];
+                    let difference = found.differences[position];
                     let ends = mean.and_then(|mean| mean.interval());
                     let difference_ends = difference.and_then(|difference| difference.interval());
                     let value = json!({
