@@ -228,7 +228,7 @@ impl Lock {
         let places =
             places.chain(self.origins.iter_mut().flat_map(|(place, origin)| [place, origin]));
         let files =
-            places.map(|place| &mut place.file).chain(self.unread.iter_mut().map(|it| &mut it.0));
+            places.map(|place| &mut place.file).chain(self.unread.iter_mut().map(|(file, _)| file));
         for file in files {
             let changed = change(Path::new(file)).display().to_string();
             // The comments of the stack name files too.
@@ -266,6 +266,25 @@ impl Lock {
             if file.is_absolute() { file } else { relative(&file, Path::new(".")) }
         });
         Ok(Some(lock))
+    }
+
+    pub(crate) fn has_object(&self, name: &str) -> bool {
+        self.objects.iter().any(|object| object.name == name)
+    }
+
+    /// Every field, with its object.
+    pub(crate) fn fields(&self) -> impl Iterator<Item = (&Object, &Field)> {
+        self.objects
+            .iter()
+            .flat_map(|object| object.fields.iter().map(move |field| (object, field)))
+    }
+
+    /// The fields of all objects with this name.
+    pub(crate) fn fields_of(&self, name: &str) -> impl Iterator<Item = &Field> {
+        self.objects
+            .iter()
+            .filter(move |object| object.name == name)
+            .flat_map(|object| &object.fields)
     }
 
     /// Where the files state a setting of the stack.

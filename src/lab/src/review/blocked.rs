@@ -1,9 +1,10 @@
 //! Finds the changes that make a release or a drain wait for ever. No error rate shows that.
 
-use hms_inputs::Inputs;
+use hms_inputs::{InputError, Inputs};
+use hms_study::remedies::has_unknown_placement;
 use hms_trial::settings::{BlockageKind, blockages};
 
-use super::edits;
+use super::edits::{self, Edit};
 use super::proposal::Group;
 use super::result::Remark;
 
@@ -13,7 +14,8 @@ pub(super) fn today(model: &Inputs) -> Vec<Remark> {
     found.map(|blockage| Remark { text: format!("Today, {blockage}."), place: None }).collect()
 }
 
-/// What the groups block that are not accepted. Whether more replicas get more nodes is not known.
+/// The releases and drains that a change blocks, unless it is accepted. A replica that finds no
+/// node goes to `not_judged` instead, since the real cluster may add nodes.
 pub(super) fn by_change(
     model: &Inputs,
     changed: &Inputs,
@@ -21,15 +23,7 @@ pub(super) fn by_change(
     not_judged: &mut Vec<Remark>,
 ) -> Vec<Remark> {
     for group in groups.iter().filter(|group| !group.change.is_accepted) {
-        let needs_unknown_place = |edit: &edits::Edit| {
-            ["deployment.max_", "deployment.strategy", "replicas"]
-                .iter()
-                .any(|key| edit.key.starts_with(key))
-                && edit.service().is_some_and(|service| {
-                    hms_study::remedies::has_unknown_placement(changed, service)
-                })
-        };
-        if group.edits.iter().any(needs_unknown_place) {
+        if group.edits.iter().any(|edit| depends_on_unknown_placement(changed, edit)) {
             let text = format!(
                 "{}. Its pods have a constraint on placement that HMS does not model, so new ones may find no node.",
                 group.change.text
@@ -43,8 +37,7 @@ pub(super) fn by_change(
         blockages(changed.scenario()).into_iter().filter(|blockage| !known.contains(blockage))
     {
         let is_needed = |group: &&Group| {
-            let others = groups.iter().filter(|other| other.change.id != group.change.id);
-            let without = edits::apply(model, others.flat_map(|other| &other.edits));
+            let without = apply_all_but(model, groups, group);
             !without.is_ok_and(|without| blockages(without.scenario()).contains(&blockage))
         };
         let mut open = groups.iter().filter(|group| !group.change.is_accepted);
@@ -59,4 +52,17 @@ pub(super) fn by_change(
         }
     }
     blocked
+}
+
+/// Whether an edit may need room for new pods, under a constraint that the model lacks.
+fn depends_on_unknown_placement(model: &Inputs, edit: &Edit) -> bool {
+    let may_add_pods = ["deployment.max_", "deployment.strategy", "replicas"]
+        .iter()
+        .any(|key| edit.key.starts_with(key));
+    may_add_pods && edit.service().is_some_and(|service| has_unknown_placement(model, service))
+}
+
+fn apply_all_but(model: &Inputs, groups: &[Group], left_out: &Group) -> Result<Inputs, InputError> {
+    let others = groups.iter().filter(|group| group.change.id != left_out.change.id);
+    edits::apply(model, others.flat_map(|group| &group.edits))
 }

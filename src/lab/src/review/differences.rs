@@ -12,40 +12,95 @@ use super::result::{Remark, listed};
 use super::routes::is_followed;
 use crate::import::lock::{Field, Lock, Object, likeness};
 
-/// Parts of a field's path, and how the keys of its topic begin. The first row that fits counts.
-const TOPICS: [(&str, &str); 17] = [
-    ("livenessprobe", "probes.liveness"),
-    ("readinessprobe", "probes.readiness"),
-    ("startupprobe", "probes.startup"),
-    ("spec.strategy prestop tolerations", "deployment."),
-    ("graceperiod", "supervisor.shutdown"),
-    ("minreplicas maxreplicas spec.metrics spec.behavior requests.cpu", "autoscaler. replicas"),
-    ("spec.replicas", "replicas"),
-    ("limits.cpu", "cpu_limit"),
-    ("limits.memory requests.memory", "memory."),
-    ("outlier", "outlier. balancing.panic"),
-    ("connectionpool circuitbreaker", "connect bulkhead. retry_budget."),
-    ("healthcheck", "active_check. outlier."),
-    ("balanc least_conn", "balancing."),
-    ("timeout retry retries next_upstream", "timeout deadline retry connect_timeout"),
-    ("worker thread concurrency", "workers queue"),
-    ("appprotocol", "protocol"),
-    ("server", "replicas active_check. passive_check. connections."),
+/// Links fields of the user's files to the keys of the model that they can change.
+struct Topic {
+    /// A field belongs to the topic if its path, in lower case, contains one of these.
+    path_parts: &'static [&'static str],
+    /// A key belongs to the topic if it begins with one of these.
+    key_prefixes: &'static [&'static str],
+}
+
+impl Topic {
+    fn has_path(&self, path: &str) -> bool {
+        let path = path.to_lowercase();
+        self.path_parts.iter().any(|part| path.contains(part))
+    }
+
+    fn has_key(&self, key: &str) -> bool {
+        self.key_prefixes.iter().any(|prefix| key.starts_with(prefix))
+    }
+}
+
+/// A field belongs only to the first of these topics that has its path.
+const TOPICS: [Topic; 17] = [
+    Topic { path_parts: &["livenessprobe"], key_prefixes: &["probes.liveness"] },
+    Topic { path_parts: &["readinessprobe"], key_prefixes: &["probes.readiness"] },
+    Topic { path_parts: &["startupprobe"], key_prefixes: &["probes.startup"] },
+    Topic {
+        path_parts: &["spec.strategy", "prestop", "tolerations"],
+        key_prefixes: &["deployment."],
+    },
+    Topic { path_parts: &["graceperiod"], key_prefixes: &["supervisor.shutdown"] },
+    Topic {
+        path_parts: &[
+            "minreplicas",
+            "maxreplicas",
+            "spec.metrics",
+            "spec.behavior",
+            "requests.cpu",
+        ],
+        key_prefixes: &["autoscaler.", "replicas"],
+    },
+    Topic { path_parts: &["spec.replicas"], key_prefixes: &["replicas"] },
+    Topic { path_parts: &["limits.cpu"], key_prefixes: &["cpu_limit"] },
+    Topic { path_parts: &["limits.memory", "requests.memory"], key_prefixes: &["memory."] },
+    Topic { path_parts: &["outlier"], key_prefixes: &["outlier.", "balancing.panic"] },
+    Topic {
+        path_parts: &["connectionpool", "circuitbreaker"],
+        key_prefixes: &["connect", "bulkhead.", "retry_budget."],
+    },
+    Topic { path_parts: &["healthcheck"], key_prefixes: &["active_check.", "outlier."] },
+    Topic { path_parts: &["balanc", "least_conn"], key_prefixes: &["balancing."] },
+    Topic {
+        path_parts: &["timeout", "retry", "retries", "next_upstream"],
+        key_prefixes: &["timeout", "deadline", "retry", "connect_timeout"],
+    },
+    Topic { path_parts: &["worker", "thread", "concurrency"], key_prefixes: &["workers", "queue"] },
+    Topic { path_parts: &["appprotocol"], key_prefixes: &["protocol"] },
+    Topic {
+        path_parts: &["server"],
+        key_prefixes: &["replicas", "active_check.", "passive_check.", "connections."],
+    },
 ];
 
-/// Like [`TOPICS`], for what the imports of earlier releases did not read. All rows count.
-const LATER_TOPICS: [(&str, &str); 8] = [
-    ("affinity hostport hostnetwork", "deployment.anti_affinity"),
-    ("topologyspread", "deployment.node_skew deployment.zone_skew"),
-    ("spec.maxunavailable spec.minavailable spec.selector", "deployment.budget"),
-    ("minreadyseconds", "deployment.min_ready"),
-    ("updatestrategy podmanagement", "deployment.partition deployment.ordered"),
-    ("publishnotready", "probes.publish_not_ready"),
-    (
-        "probe.exec probe.termination",
-        "probes.liveness_asks probes.readiness_asks probes.liveness_grace",
-    ),
-    ("replicas spec.behavior", "autoscaler.min autoscaler.up_rate autoscaler.down_rate"),
+/// Topics that the imports of earlier releases did not read. A field can belong to several.
+const LATER_TOPICS: [Topic; 8] = [
+    Topic {
+        path_parts: &["affinity", "hostport", "hostnetwork"],
+        key_prefixes: &["deployment.anti_affinity"],
+    },
+    Topic {
+        path_parts: &["topologyspread"],
+        key_prefixes: &["deployment.node_skew", "deployment.zone_skew"],
+    },
+    Topic {
+        path_parts: &["spec.maxunavailable", "spec.minavailable", "spec.selector"],
+        key_prefixes: &["deployment.budget"],
+    },
+    Topic { path_parts: &["minreadyseconds"], key_prefixes: &["deployment.min_ready"] },
+    Topic {
+        path_parts: &["updatestrategy", "podmanagement"],
+        key_prefixes: &["deployment.partition", "deployment.ordered"],
+    },
+    Topic { path_parts: &["publishnotready"], key_prefixes: &["probes.publish_not_ready"] },
+    Topic {
+        path_parts: &["probe.exec", "probe.termination"],
+        key_prefixes: &["probes.liveness_asks", "probes.readiness_asks", "probes.liveness_grace"],
+    },
+    Topic {
+        path_parts: &["replicas", "spec.behavior"],
+        key_prefixes: &["autoscaler.min", "autoscaler.up_rate", "autoscaler.down_rate"],
+    },
 ];
 
 /// These say where requests and probes go, and the model cannot tell whether anything answers there.
@@ -59,11 +114,22 @@ const TARGETS: [&str; 7] = [
     "Probe.tcpSocket",
 ];
 
-/// The lines that an export adds to a proxy's file beside a setting, by the beginning of its key.
-const COMPANIONS: [(&str, &str); 3] = [
-    ("active_check.", "option httpchk GET /|http-check expect status 200-499|path: /"),
-    ("retry", "http-request wait-for-body time 60s|- 500|- 502|- 503|- 504"),
-    ("", "- name: \":method\"|exact: GET|exact: HEAD"),
+/// Lines that an export adds to a proxy's file beside a setting.
+struct Companion {
+    key_prefix: &'static str,
+    lines: &'static [&'static str],
+}
+
+const COMPANIONS: [Companion; 3] = [
+    Companion {
+        key_prefix: "active_check.",
+        lines: &["option httpchk GET /", "http-check expect status 200-499", "path: /"],
+    },
+    Companion {
+        key_prefix: "retry",
+        lines: &["http-request wait-for-body time 60s", "- 500", "- 502", "- 503", "- 504"],
+    },
+    Companion { key_prefix: "", lines: &["- name: \":method\"", "exact: GET", "exact: HEAD"] },
 ];
 
 /// A field that is new, has another value, or is gone.
@@ -77,25 +143,20 @@ pub(super) struct Difference<'a> {
 
 impl Difference<'_> {
     fn has_topic_of(&self, edit: &Edit) -> bool {
-        // The names of containers say nothing.
+        // Skip the name of the container: one called `server` or `worker` would match a topic.
         let path = self.field.path.to_lowercase();
         let inner = path.split_once("containers[").and_then(|(_, rest)| rest.split_once(']'));
         let path = inner.map_or(path.as_str(), |(_, rest)| rest);
-        let row = TOPICS.iter().find(|(parts, _)| parts.split(' ').any(|it| path.contains(it)));
-        row.is_some_and(|(_, keys)| keys.split(' ').any(|it| edit.key.starts_with(it)))
-            || later_topic(edit).is_some_and(|parts| self.has_part(parts))
-    }
-
-    fn has_part(&self, parts: &str) -> bool {
-        let path = self.field.path.to_lowercase();
-        parts.split(' ').any(|part| path.contains(part))
+        let topic = TOPICS.iter().find(|topic| topic.has_path(path));
+        topic.is_some_and(|topic| topic.has_key(&edit.key))
+            || later_topic(edit).is_some_and(|topic| topic.has_path(&self.field.path))
     }
 
     /// Whether a new line of a proxy's file only opens a block, is a companion of an edit, or
     /// belongs to the copy of one of Envoy's routes.
     fn is_scaffold(&self, old: &Lock, edits: &[Edit]) -> bool {
         let Difference { object, field, .. } = self;
-        let is = |line: &str| old.format.digest(line) == field.digest;
+        let is_line = |line: &str| old.format.digest(line) == field.digest;
         let key = &field.path;
         let openers = [
             format!("{key}:"),
@@ -103,20 +164,31 @@ impl Difference<'_> {
             format!("\"{key}\": {{"),
             format!("\"{key}\": ["),
         ];
-        let mut known = old
-            .objects
-            .iter()
-            .filter(|earlier| earlier.name == object.name)
-            .flat_map(|earlier| &earlier.fields);
         let is_copied = object.name == System::Envoy.name()
             && edits.iter().any(|edit| edit.topic() == "route")
-            && (key == "retry_on" || known.any(|earlier| earlier.digest == field.digest));
-        let mut companions =
-            COMPANIONS.iter().filter(|(key, _)| edits.iter().any(|edit| edit.key.starts_with(key)));
+            && (key == "retry_on"
+                || old.fields_of(&object.name).any(|earlier| earlier.digest == field.digest));
+        let mut companions = COMPANIONS.iter().filter(|companion| {
+            edits.iter().any(|edit| edit.key.starts_with(companion.key_prefix))
+        });
         object.is_file()
             && (is_copied
-                || openers.iter().any(|opener| is(opener))
-                || companions.any(|(_, lines)| lines.split('|').any(is)))
+                || openers.iter().any(|opener| is_line(opener))
+                || companions.any(|companion| companion.lines.iter().copied().any(is_line)))
+    }
+
+    /// Whether the field only accompanies settings, such as the host of a new DestinationRule. It
+    /// needs no remark if an edit explains another field of its object.
+    fn is_boilerplate(&self, [old, new]: [&Lock; 2], edits: &[Edit]) -> bool {
+        let Difference { lock, object, field, .. } = *self;
+        let is_address = field.path.ends_with("apiVersion")
+            || (field.is_modelled && [".host", "Ref"].iter().any(|part| field.path.contains(part)));
+        let is_object_in_both = old.has_object(&object.name) && new.has_object(&object.name);
+        if is_address && !is_target(field) && !is_object_in_both {
+            return true;
+        }
+        let is_added = std::ptr::eq(lock, new);
+        is_added && (is_followed(old, object, field, edits) || self.is_scaffold(old, edits))
     }
 
     /// Whether an edit is of this object and topic. `sources` are the differences at its place.
@@ -131,71 +203,87 @@ impl Difference<'_> {
         {
             return true;
         }
-        let own = || sources.iter().filter(|source| source.object.name == object.name);
+        let sources_in_object =
+            || sources.iter().filter(|source| source.object.name == object.name);
         // Several workloads and an autoscaler make up one service.
         let may_share = sources.is_empty() || matches!(edit.scope, Scope::Service(_));
-        let is_of_object = own().next().is_some()
+        let is_of_object = sources_in_object().next().is_some()
             || (may_share && edit.service().is_some_and(|name| object.is_about(name)));
         is_of_object
             && self.has_topic_of(edit)
             && (field.is_modelled
                 || block_of(&edit.key).is_some_and(|block| field.path.contains(block))
-                || (own().any(|source| source.field.path == field.path) && is_alone()))
+                || (sources_in_object().any(|source| source.field.path == field.path)
+                    && is_alone()))
     }
 }
 
+/// The added fields, then the removed ones. A field with a new value is among both.
 pub(super) fn differences<'a>(old: &'a Lock, new: &'a Lock) -> Vec<Difference<'a>> {
-    let fields = |lock: &'a Lock| {
-        lock.objects.iter().flat_map(|it| it.fields.iter().map(move |field| (it, field)))
-    };
-    let key = |(object, field): (&'a Object, &'a Field)| (&object.name, &field.path, field.digest);
-    let only_in = |one, other| {
-        let mut left = BTreeMap::new();
-        fields(other).for_each(|it| *left.entry(key(it)).or_insert(0) += 1);
-        fields(one).filter(move |it| {
-            *left.entry(key(*it)).and_modify(|count| *count -= 1).or_insert(-1) < 0
-        })
-    };
-    let added = only_in(new, old).map(|(object, field)| Difference {
-        lock: new,
-        object,
-        field,
-        place: object.place_of(field),
-    });
-    let present = BTreeMap::from_iter(new.objects.iter().map(|it| (&it.name, &it.place)));
-    let removed = only_in(old, new).map(|(object, field)| {
-        let place =
-            present.get(&object.name).map_or_else(|| object.place_of(field), |it| (*it).clone());
-        Difference { lock: old, object, field, place }
-    });
-    added.chain(removed).collect()
+    let mut differences = Vec::new();
+    for (object, field) in fields_only_in(new, old) {
+        differences.push(Difference { lock: new, object, field, place: object.place_of(field) });
+    }
+    // A removed field has no line in the new files, so it is reported at its object.
+    let new_places =
+        BTreeMap::from_iter(new.objects.iter().map(|object| (&object.name, &object.place)));
+    for (object, field) in fields_only_in(old, new) {
+        let place = match new_places.get(&object.name) {
+            Some(&place) => place.clone(),
+            None => object.place_of(field),
+        };
+        differences.push(Difference { lock: old, object, field, place });
+    }
+    differences
 }
 
-fn later_topic(edit: &Edit) -> Option<&'static str> {
-    let row =
-        LATER_TOPICS.iter().find(|(_, keys)| keys.split(' ').any(|key| edit.key.starts_with(key)));
-    row.map(|(parts, _)| *parts)
+/// The fields of `lock` that `other` lacks. Lines can repeat, so each is matched only once.
+fn fields_only_in<'a>(lock: &'a Lock, other: &Lock) -> Vec<(&'a Object, &'a Field)> {
+    let mut unmatched: BTreeMap<_, usize> = BTreeMap::new();
+    for (object, field) in other.fields() {
+        *unmatched.entry((&object.name, &field.path, field.digest)).or_default() += 1;
+    }
+    let mut fields = Vec::new();
+    for (object, field) in lock.fields() {
+        match unmatched.get_mut(&(&object.name, &field.path, field.digest)) {
+            Some(0) | None => fields.push((object, field)),
+            Some(count) => *count -= 1,
+        }
+    }
+    fields
 }
 
-/// Whether the files have changed for an edit, and not only what HMS reads of them.
+fn later_topic(edit: &Edit) -> Option<&'static Topic> {
+    LATER_TOPICS.iter().find(|topic| topic.has_key(&edit.key))
+}
+
+fn is_target(field: &Field) -> bool {
+    TARGETS.iter().any(|part| field.path.contains(part))
+}
+
+/// Whether an edit comes from a change of the files. It may instead come from an unchanged field
+/// that the release which wrote the lock did not read.
 pub(super) fn has_cause(edit: &Edit, differences: &[Difference<'_>]) -> bool {
-    let is_own = |difference: &&Difference<'_>| {
+    let is_of_service = |difference: &&Difference<'_>| {
         edit.service().is_none_or(|name| difference.object.is_about(name))
     };
     // The mark of an unknown constraint changes no run; its fields are listed as not modelled.
     edit.key != "deployment.unknown_placement"
-        && later_topic(edit).is_none_or(|parts| {
-            differences.iter().filter(is_own).any(|difference| difference.has_part(parts))
+        && later_topic(edit).is_none_or(|topic| {
+            differences
+                .iter()
+                .filter(is_of_service)
+                .any(|difference| topic.has_path(&difference.field.path))
         })
 }
 
 /// The line that states an edit, or else the difference that is most like it.
 pub(super) fn locate(edit: &Edit, new: &Lock, differences: &[Difference<'_>]) -> Option<Place> {
     new.place(&edit.scope, &edit.key).or_else(|| {
-        let own = differences.iter().filter(|difference| {
+        let of_service = differences.iter().filter(|difference| {
             edit.service().is_none_or(|name| difference.object.is_about(name))
         });
-        let best = own.rev().max_by_key(|difference| {
+        let best = of_service.rev().max_by_key(|difference| {
             (
                 difference.has_topic_of(edit),
                 likeness(&edit.key, &difference.field.path),
@@ -218,31 +306,27 @@ pub(super) fn not_modelled(
             differences.iter().filter(|difference| edit.place.as_ref() == Some(&difference.place));
         (edit, Vec::from_iter(placed.filter(|difference| difference.has_topic_of(edit))))
     }));
-    let is_target = |field: &Field| TARGETS.iter().any(|part| field.path.contains(part));
     let (explained, rest): (Vec<_>, Vec<_>) = differences.iter().partition(|difference| {
         !is_target(difference.field)
             && edits.iter().any(|(edit, sources)| difference.is_explained_by(edit, sources))
     });
-    let mut left: BTreeMap<&str, BTreeMap<(bool, String), &Place>> = BTreeMap::new();
-    for difference @ Difference { lock, object, field, place } in rest {
-        // An object that comes or goes with its settings also has to say what they are for.
-        let is_address = field.path.ends_with("apiVersion")
-            || (field.is_modelled && [".host", "Ref"].iter().any(|part| field.path.contains(part)));
-        let is_whole =
-            locks.iter().any(|lock| lock.objects.iter().all(|other| other.name != object.name));
-        let is_frame = (is_address && !is_target(field) && is_whole)
-            || (std::ptr::eq(*lock, locks[1])
-                && (is_followed(locks[0], object, field, all_edits)
-                    || difference.is_scaffold(locks[0], all_edits)));
+    let mut unexplained: BTreeMap<&str, BTreeMap<(bool, String), &Place>> = BTreeMap::new();
+    for difference in rest {
+        let Difference { object, field, place, .. } = difference;
         if field.path.is_empty()
-            || (is_frame && explained.iter().any(|other| other.object.name == object.name))
+            || (difference.is_boilerplate(locks, all_edits)
+                && explained.iter().any(|other| other.object.name == object.name))
         {
             continue;
         }
         let path = field.path.trim_start_matches("spec.template.").trim_start_matches("spec.");
         let path = path.replace("].name", "]").replace("].value", "]");
         // A wrong target can take every pod out of service, so it stands first.
-        left.entry(&object.name).or_default().entry((!is_target(field), path)).or_insert(place);
+        unexplained
+            .entry(&object.name)
+            .or_default()
+            .entry((!is_target(field), path))
+            .or_insert(place);
     }
     let remark = |(name, fields): (&str, BTreeMap<(bool, String), &Place>)| {
         let paths = Vec::from_iter(fields.keys().map(|(_, path)| path.as_str())).join(", ");
@@ -252,7 +336,7 @@ pub(super) fn not_modelled(
             place: fields.into_values().next().cloned(),
         }
     };
-    left.into_iter().map(remark).collect()
+    unexplained.into_iter().map(remark).collect()
 }
 
 /// The block of a manifest for which a setting stands as a whole.
@@ -278,7 +362,7 @@ pub(super) fn moved(locks: [&Lock; 2], differences: &[Difference<'_>]) -> Option
         let lines = files.flat_map(|file| file.fields.iter().map(move |line| (file, line)));
         lines.filter(|(_, line)| !changed.contains(&line.digest))
     });
-    let (_, (file, line)) = old.zip(new).find(|(old, new)| old.1.digest != new.1.digest)?;
+    let (_, (file, line)) = old.zip(new).find(|((_, old), (_, new))| old.digest != new.digest)?;
     Some(Remark {
         text: format!("{}: lines have moved, which the model may not reflect.", file.name),
         place: Some(file.place_of(line)),
@@ -291,8 +375,9 @@ pub(super) fn unread([old, new]: [&Lock; 2]) -> Option<Remark> {
         (Path::new(file).file_name().map(ToOwned::to_owned), *digest)
     };
     let known = BTreeSet::from_iter(old.unread.iter().map(key));
-    let files =
-        Vec::from_iter(new.unread.iter().filter(|it| !known.contains(&key(it))).map(|it| &it.0));
+    let files = Vec::from_iter(
+        new.unread.iter().filter(|file| !known.contains(&key(file))).map(|(name, _)| name),
+    );
     Some(Remark {
         place: Some(Place { file: (*files.first()?).clone(), line: None }),
         text: format!(

@@ -13,7 +13,7 @@ use hms_trial::settings::{Overrides, Scope, effective};
 
 use crate::import::lock::Lock;
 
-/// A service has some value of these even if no file states it any more.
+/// Keys that every service needs. They keep their value when the files no longer state one.
 const KEPT: [&str; 3] = ["protocol", "queue", "workers"];
 
 /// One value that changes.
@@ -21,8 +21,10 @@ const KEPT: [&str; 3] = ["protocol", "queue", "workers"];
 pub(super) struct Edit {
     pub(super) scope: Scope,
     pub(super) key: String,
-    /// Before and after, for people.
-    pub(super) values: [Option<String>; 2],
+    /// The old value as text; `None` if it was unset.
+    pub(super) before: Option<String>,
+    /// The new value as text; `None` if it is removed.
+    pub(super) after: Option<String>,
     pub(super) place: Option<Place>,
     action: Action,
 }
@@ -48,13 +50,25 @@ impl Edit {
         value: Option<Value>,
     ) -> Edit {
         let before = effective(model.stated_scenario(), model.stack(), &scope, key);
-        let values = [before, value].map(|value| value.map(|value| value.to_string()));
         Edit {
             scope,
             key: key.to_owned(),
-            values,
+            before: before.map(|before| before.to_string()),
+            after: value.map(|value| value.to_string()),
             place: None,
             action: Action::Override(key, value),
+        }
+    }
+
+    /// An edit of the whole stack. An empty text means "unset".
+    fn of_whole_stack(key: &str, [before, after]: [String; 2], action: Action) -> Edit {
+        Edit {
+            scope: Scope::ALL_CALLS,
+            key: key.to_owned(),
+            before: (!before.is_empty()).then_some(before),
+            after: (!after.is_empty()).then_some(after),
+            place: None,
+            action,
         }
     }
 
@@ -81,6 +95,11 @@ impl Edit {
         matches!(self.action, Action::Override(key, _) if key != REPLICAS.name)
     }
 
+    /// False if it only states the value that applies already.
+    pub(super) fn changes_value(&self) -> bool {
+        self.before != self.after
+    }
+
     /// The override that it sets, if it is one.
     pub(super) fn as_override(&self) -> Option<(Scope, &'static str, Value)> {
         let Action::Override(key, Some(value)) = self.action else { return None };
@@ -88,8 +107,8 @@ impl Edit {
     }
 
     pub(super) fn text(&self) -> String {
-        let [before, after] =
-            self.values.each_ref().map(|value| value.as_deref().unwrap_or("unset"));
+        let before = self.before.as_deref().unwrap_or("unset");
+        let after = self.after.as_deref().unwrap_or("unset");
         format!("{} {before} → {after}", self.key).replace('"', "")
     }
 }
@@ -100,7 +119,7 @@ pub(super) fn of_remedy(model: &Inputs, remedy: &Remedy) -> Vec<Edit> {
         .values
         .iter()
         .map(|(key, value)| Edit::setting(model, remedy.scope.clone(), key.name(), Some(*value)));
-    edits.filter(|edit| edit.values[0] != edit.values[1]).collect()
+    edits.filter(Edit::changes_value).collect()
 }
 
 /// What differs between two stacks, unless the model has the new value already.
@@ -108,36 +127,35 @@ pub(super) fn of_stack(model: &Inputs, old: Configuration, new: Configuration) -
     fn by_key(stack: &Configuration) -> BTreeMap<(&Scope, &'static str), Value> {
         stack.overrides.settings().map(|(scope, key, value)| ((scope, key), value)).collect()
     }
-    let [own, before, after] = [model.stack(), &old, &new].map(by_key);
+    let [in_model, before, after] = [model.stack(), &old, &new].map(by_key);
     let mut edits = Vec::new();
     let mut seen = BTreeSet::new();
     for (scope, key, _) in new.overrides.settings().chain(old.overrides.settings()) {
-        let [own, before, after] = [&own, &before, &after].map(|all| all.get(&(scope, key)));
-        if after != before && after != own && seen.insert((scope, key)) {
+        let [in_model, before, after] =
+            [&in_model, &before, &after].map(|all| all.get(&(scope, key)));
+        if after != before && after != in_model && seen.insert((scope, key)) {
             edits.push(Edit::setting(model, scope.clone(), key, after.copied()));
         }
     }
-    let of_all = |key: &str, values: [String; 2], action| Edit {
-        scope: Scope::ALL_CALLS,
-        key: key.to_owned(),
-        values: values.map(|value| Some(value).filter(|value| !value.is_empty())),
-        place: None,
-        action,
-    };
     let pairs = document::parameters(&old).into_iter().zip(document::parameters(&new));
     let is_of_system = old.systems != new.systems;
     if is_of_system {
         let values = [&old, &new].map(|stack| stack.systems.join(" + "));
-        edits.push(of_all("system", values, Action::Systems(Arc::new(new))));
+        edits.push(Edit::of_whole_stack("system", values, Action::Systems(Arc::new(new))));
     }
-    for ((known, before), (_, value)) in pairs.filter(|(old, new)| old.1 != new.1) {
+    for ((known, before), (_, value)) in pairs.filter(|((_, old), (_, new))| old != new) {
         let values = [before, value].map(|value| value.to_string());
-        edits.push(of_all(known.name, values, Action::Parameter { value, is_of_system }));
+        edits.push(Edit::of_whole_stack(
+            known.name,
+            values,
+            Action::Parameter { value, is_of_system },
+        ));
     }
     edits
 }
 
-/// Likewise for the keys of services and loads.
+/// What differs between two locks in the keys of services and loads, unless the model has the new
+/// value already.
 pub(super) fn of_scenario(model: &Inputs, old: &Lock, new: &Lock) -> Vec<Edit> {
     let scenario = model.stated_scenario();
     let services = scenario.services.iter().enumerate().map(|(index, service)| {
@@ -168,16 +186,19 @@ pub(super) fn of_scenario(model: &Inputs, old: &Lock, new: &Lock) -> Vec<Edit> {
             {
                 let edit =
                     Edit::setting(model, scope.clone(), REPLICAS.name, Some(Value::Integer(count)));
-                edits.extend((edit.values[0] != edit.values[1]).then_some(edit));
+                if edit.changes_value() {
+                    edits.push(edit);
+                }
                 continue;
             }
             let path = format!("{table}.{key}");
-            let own = value_of(model.scenario_text(), &path);
-            if own == after {
+            let in_model = value_of(model.scenario_text(), &path);
+            if in_model == after {
                 continue;
             }
             let mut sets = vec![(path, after.unwrap_or_default().to_owned())];
-            // The traces were taken with the old value, so the seeds go on drawing by it.
+            // Record the value with which the traces were taken, so that a seed draws the same
+            // work before and after the edit.
             let traced = service.traced.and(match key.as_str() {
                 "cpu_limit" => Some(format!("{:?}", service.traced_cpu_limit().unwrap_or(0.0))),
                 "workers" => Some(service.traced_workers().to_string()),
@@ -187,7 +208,8 @@ pub(super) fn of_scenario(model: &Inputs, old: &Lock, new: &Lock) -> Vec<Edit> {
             edits.push(Edit {
                 scope: scope.clone(),
                 key: key.clone(),
-                values: [own, after].map(|value| value.map(str::to_owned)),
+                before: in_model.map(str::to_owned),
+                after: after.map(str::to_owned),
                 place: None,
                 action: Action::Scenario(sets),
             });
@@ -206,16 +228,11 @@ pub(super) fn apply<'a>(
     let mut parameters = Vec::new();
     for Edit { scope, key, action, .. } in edits {
         match action {
-            Action::Scenario(own) => sets.extend_from_slice(own),
+            Action::Scenario(values) => sets.extend_from_slice(values),
             Action::Override(key, Some(value)) => {
                 stack.overrides = stack.overrides.with(scope, key, *value)
             }
-            Action::Override(key, None) => {
-                let kept = stack.overrides.settings().filter(|it| (it.0, it.1) != (scope, key));
-                stack.overrides = kept.fold(Overrides::default(), |all, (scope, key, value)| {
-                    all.with(scope, key, value)
-                });
-            }
+            Action::Override(key, None) => stack.overrides = without(&stack.overrides, scope, key),
             Action::Parameter { value, .. } => {
                 parameters.push((key.clone(), document::setting(*value)))
             }
@@ -233,4 +250,15 @@ pub(super) fn apply<'a>(
     let texts =
         Texts { scenario, files: model.files().to_vec(), stack: hms_trial::render_stack(&stack) };
     Inputs::from_texts(texts, model.seed(), model.detail())
+}
+
+/// All overrides except that of one key in one scope.
+fn without(overrides: &Overrides, removed_scope: &Scope, removed_key: &str) -> Overrides {
+    let mut kept = Overrides::default();
+    for (scope, key, value) in overrides.settings() {
+        if scope != removed_scope || key != removed_key {
+            kept = kept.with(scope, key, value);
+        }
+    }
+    kept
 }

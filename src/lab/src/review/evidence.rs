@@ -43,8 +43,13 @@ pub(super) fn assumed_work(model: &Inputs, changed: &Inputs, edit: &Edit) -> Opt
     })
 }
 
-/// Takes out the edits whose simulation would only give an assumption back, with a remark on each.
-pub(super) fn set_aside(model: &Inputs, locks: [&Lock; 2], edits: &mut Vec<Edit>) -> Vec<Remark> {
+/// Removes the edits whose outcome would follow from an assumption alone, and returns remarks on
+/// them: a lower memory limit where the use is assumed, and a move from or to an unknown ingress.
+pub(super) fn set_aside(
+    model: &Inputs,
+    [old, new]: [&Lock; 2],
+    edits: &mut Vec<Edit>,
+) -> Vec<Remark> {
     let mut remarks = Vec::new();
     for edit in edits.extract_if(.., |edit| {
         lowers_memory(edit) && with_assumed(model, edit, "memory.base").is_some()
@@ -65,9 +70,7 @@ pub(super) fn set_aside(model: &Inputs, locks: [&Lock; 2], edits: &mut Vec<Edit>
         Scope::Calls { from: None, .. } => System::of_stack(model.stack()) == [System::Kubernetes],
         Scope::Service(_) => edit.key == "gateways",
     };
-    for service in
-        locks[0].behind_unknown_proxy.symmetric_difference(&locks[1].behind_unknown_proxy)
-    {
+    for service in old.behind_unknown_proxy.symmetric_difference(&new.behind_unknown_proxy) {
         let unknown = Vec::from_iter(
             edits.extract_if(.., |edit| edit.service() == Some(service) && is_of_ingress(edit)),
         );
@@ -82,12 +85,14 @@ pub(super) fn set_aside(model: &Inputs, locks: [&Lock; 2], edits: &mut Vec<Edit>
 }
 
 fn lowers_memory(edit: &Edit) -> bool {
-    // An import writes limits in MiB.
-    let [before, after] = edit
-        .values
-        .each_ref()
-        .map(|value| value.as_ref()?.trim_matches('"').strip_suffix(" MiB")?.parse::<u64>().ok());
+    let before = edit.before.as_deref().and_then(mebibytes);
+    let after = edit.after.as_deref().and_then(mebibytes);
     edit.key == "memory.limit" && after.is_some() && after < before
+}
+
+/// Parses a limit as an import writes it, such as `"128 MiB"`.
+fn mebibytes(limit: &str) -> Option<u64> {
+    limit.trim_matches('"').strip_suffix(" MiB")?.parse().ok()
 }
 
 /// What a user should know of a lock, whatever the verdict.

@@ -15,11 +15,14 @@ use super::examples::{self, Replay, Watch, label, symptom, telling_case};
 use super::proposal::Group;
 use super::result::{Cell, Finding, Kind, Remark};
 
-/// The least cases on which changes are left out.
+// These budgets are chosen by hand. After a change, check the verdicts with
+// `experiments/tuning/review.py`, and the time with `experiments/generated/review_cost.py`.
+
+/// To see what one change contributes, the model runs without it on at least this many cases.
 const CASES_BLAME: usize = 3;
-/// The most sites at which a change gets the chance to act.
+/// The most sites that are searched for a case in which a change has an effect.
 const SITES_TRIED: usize = 12;
-/// While no case shows any difference, each site of a change gets so many.
+/// If no case so far shows an effect of a change, each of those sites gets this many cases.
 const CASES_TO_ACT: usize = 6;
 /// The most cases that are run in the whole model to find one that shows a finding.
 const CASES_REPLAY: usize = 48;
@@ -69,7 +72,6 @@ impl<'g, 'a> Judgement<'g, 'a> {
         mut self,
         not_judged: &mut Vec<Remark>,
     ) -> Result<(Vec<Cell>, Vec<Finding>), Error> {
-        let sides @ [before, after] = self.examination.sides;
         let sites = self.examination.sites();
         let mut worse = Vec::new();
         let mut findings = Vec::new();
@@ -84,16 +86,7 @@ impl<'g, 'a> Judgement<'g, 'a> {
             }
         }
         let mut findings = self.most_serious(findings);
-        let gains =
-            sites.iter().map(|site| self.examination.weigh([after, before], *site, Figure::Errors));
-        let (best, _) = ranked(gains, |(_, weight)| *weight)[0];
-        let hides_collapse =
-            worse.iter().any(|known| (known.figure, known.site) == (Figure::Collapse, best.site));
-        if !hides_collapse
-            && self.examination.test([after, before], best, false)? == Test::Significant
-        {
-            findings.push(self.finding(Kind::Better, best)?);
-        }
+        findings.extend(self.largest_gain(&sites, &worse)?);
         for group in self.untested_groups()? {
             let change = &self.subject.groups[group].change;
             let text = format!(
@@ -102,19 +95,43 @@ impl<'g, 'a> Judgement<'g, 'a> {
             );
             not_judged.push(Remark { text, place: change.place.clone() });
         }
-        // The result has only the sites that were tried.
-        findings
-            .iter_mut()
-            .for_each(|finding| finding.cell = sites.partition_point(|site| *site < finding.cell));
-        let cell = |site: usize| {
-            let found = worse.iter().find(|known| known.site == site).copied();
-            let shown =
-                found.unwrap_or_else(|| self.examination.weigh(sides, site, Figure::Errors).0);
-            let cell =
-                examples::cell(self.examination.grid, &sides, site, shown.figure, shown.entry);
-            Cell { is_harmed: found.is_some(), ..cell }
-        };
-        Ok((sites.iter().copied().map(cell).collect(), findings))
+        // So far, `cell` is a position among all sites. The result lists only those that were tried.
+        for finding in &mut findings {
+            finding.cell = sites.partition_point(|site| *site < finding.cell);
+        }
+        let cells = sites.iter().map(|site| self.cell(*site, &worse)).collect();
+        Ok((cells, findings))
+    }
+
+    /// The largest drop in errors, if it is significant and the change causes no collapse there.
+    fn largest_gain(
+        &mut self,
+        sites: &[usize],
+        worse: &[Suspicion],
+    ) -> Result<Option<Finding>, Error> {
+        // A gain is tested as the harm of undoing the change.
+        let [before, after] = self.examination.sides;
+        let undone = [after, before];
+        let gains = sites.iter().map(|site| self.examination.weigh(undone, *site, Figure::Errors));
+        let (best, _) = ranked(gains, |(_, weight)| *weight)[0];
+        let hides_collapse =
+            worse.iter().any(|harm| harm.figure == Figure::Collapse && harm.site == best.site);
+        if hides_collapse || self.examination.test(undone, best, false)? != Test::Significant {
+            return Ok(None);
+        }
+        self.finding(Kind::Better, best).map(Some)
+    }
+
+    /// The cell of a site. Its example shows the harm that was found there, or else the errors.
+    fn cell(&self, site: usize, worse: &[Suspicion]) -> Cell {
+        let sides = self.examination.sides;
+        let harm = worse.iter().find(|harm| harm.site == site).copied();
+        let shown = harm.unwrap_or_else(|| {
+            let (errors, _) = self.examination.weigh(sides, site, Figure::Errors);
+            errors
+        });
+        let cell = examples::cell(self.examination.grid, &sides, site, shown.figure, shown.entry);
+        Cell { is_harmed: harm.is_some(), ..cell }
     }
 
     /// The baseline with those of the open groups that `keep` selects.
@@ -131,9 +148,9 @@ impl<'g, 'a> Judgement<'g, 'a> {
         let sides @ [before, after] = self.examination.sides;
         let mean = self.examination.rise(sides, suspicion).by;
         let rises = self.examination.grid.paired(sides, site).rises(figure, entry);
-        // At least one of the cases has to show it.
-        let cases =
-            CASES_BLAME.max(1 + rises.iter().position(|rise| rise / mean >= 1.0).unwrap_or(0));
+        // Include a case in which the difference is at least as large as on average.
+        let first_clear_case = rises.iter().position(|rise| rise / mean >= 1.0).unwrap_or(0);
+        let cases = CASES_BLAME.max(1 + first_clear_case);
         let mut parts = Vec::new();
         for &group in self.subject.open {
             let alone = self.with_only(|other| other == group).map(|side| [before, side]);
@@ -146,11 +163,12 @@ impl<'g, 'a> Judgement<'g, 'a> {
             }
             parts.push((group, part));
         }
-        Ok(ranked(parts, |(_, part)| *part)[0].0)
+        let (blamed, _) = ranked(parts, |(_, part)| *part)[0];
+        Ok(blamed)
     }
 
-    /// The groups whose settings made no difference. A policy that acts at one service is tested at
-    /// the others too, if the same faults were tried there. Capacity is a matter of each service.
+    /// The groups that made no difference in any case. Groups that set the same policy at services
+    /// whose faults were tried count as tested together. A change of capacity is tested alone.
     fn untested_groups(&mut self) -> Result<Vec<usize>, Error> {
         let sites = self.examination.sites();
         let mut by_settings: BTreeMap<BTreeSet<String>, Vec<usize>> = BTreeMap::new();
@@ -159,16 +177,15 @@ impl<'g, 'a> Judgement<'g, 'a> {
             let is_tried = sites
                 .iter()
                 .any(|site| self.examination.grid.sites[*site].service.as_deref() == service);
-            let own = &self.subject.groups[group];
-            let alone = || BTreeSet::from([own.change.id.clone()]);
-            by_settings
-                .entry(own.policy().filter(|_| is_tried).unwrap_or_else(alone))
-                .or_default()
-                .push(group);
+            let settings = match self.subject.groups[group].policy() {
+                Some(policy) if is_tried => policy,
+                Some(_) | None => BTreeSet::from([self.subject.groups[group].change.id.clone()]),
+            };
+            by_settings.entry(settings).or_default().push(group);
         }
         let mut untested = Vec::new();
         for groups in by_settings.into_values() {
-            if !self.act(&groups)? {
+            if !self.have_effect(&groups)? {
                 untested.extend(groups);
             }
         }
@@ -177,7 +194,7 @@ impl<'g, 'a> Judgement<'g, 'a> {
     }
 
     /// Whether users notice in any case if some groups are left out.
-    fn act(&mut self, groups: &[usize]) -> Result<bool, Error> {
+    fn have_effect(&mut self, groups: &[usize]) -> Result<bool, Error> {
         let Some(without) = self.with_only(|other| !groups.contains(&other)) else {
             return Ok(true);
         };
@@ -191,20 +208,17 @@ impl<'g, 'a> Judgement<'g, 'a> {
                 changed.zip(affected).is_none_or(|(changed, affected)| changed == affected)
             })
         });
-        let first_difference = |grid: &Grid<'_>, side, site| {
-            let mut pairs = grid.readings(side, site).iter().zip(grid.readings(after, site));
-            pairs.position(|(reading, changed)| reading.impact != changed.impact)
-        };
+        // The first round uses only the cases that have run already.
         for cases in [0, CASES_TO_ACT] {
             grid.run(&sides, near.iter().take(SITES_TRIED).map(|site| (*site, cases)))?;
             // Where the whole change makes no difference, a part of it seldom does.
             let differing = near
                 .iter()
-                .filter_map(|site| Some((*site, first_difference(grid, before, *site)?)));
+                .filter_map(|site| Some((*site, first_difference(grid, [before, after], *site)?)));
             for (site, first) in Vec::from_iter(differing.take(SITES_TRIED)) {
                 let known = grid.readings(after, site).len();
                 grid.run(&[without], [(site, CASES_BLAME.max(cases).max(1 + first).min(known))])?;
-                if first_difference(grid, without, site).is_some() {
+                if first_difference(grid, [without, after], site).is_some() {
                     return Ok(true);
                 }
             }
@@ -242,12 +256,13 @@ impl<'g, 'a> Judgement<'g, 'a> {
         let mut whole = Grid::new(table, model, Reach::whole(model))?;
         let sides =
             [whole.side(&self.subject.version(&[])?)?, whole.side(&self.subject.version(open)?)?];
-        let own = &grid.sites[site];
-        let site =
-            whole.position(own.fault, own.service.as_deref()).expect("the whole has every site");
+        let original = &grid.sites[site];
+        let site = whole
+            .position(original.fault, original.service.as_deref())
+            .expect("the whole has every site");
         let entry = whole.entries().iter().position(|name| *name == grid.entries()[entry]);
         let entry = entry.expect("the whole has every entry");
-        whole.sites[site].is_long = own.is_long;
+        whole.sites[site].is_long = original.is_long;
         whole.sites[site].size = Size::Whole;
         let mut case = 0;
         loop {
@@ -313,4 +328,10 @@ impl<'g, 'a> Judgement<'g, 'a> {
         findings.retain(|finding| seen.insert((finding.accept.clone(), finding.harm)));
         findings
     }
+}
+
+/// The first case of a site in which users notice a difference between two sides.
+fn first_difference(grid: &Grid<'_>, [first, second]: [Side; 2], site: usize) -> Option<usize> {
+    let mut pairs = grid.readings(first, site).iter().zip(grid.readings(second, site));
+    pairs.position(|(first, second)| first.impact != second.impact)
 }

@@ -6,6 +6,10 @@
 //! model ──────────────────────┘
 //! ```
 //!
+//! An *edit* is one changed value. The edits of one service and topic form a *group*, which users
+//! see as one change. A *side* is a version of the model. A *site* of the grid is one kind of fault
+//! at one service, and becomes a [`Cell`] of the result.
+//!
 //! **Contract.** The result depends on the model, its seed and the files, and not on threads. No
 //! file is written.
 //!
@@ -230,8 +234,8 @@ fn review_proposal(
     })
 }
 
-/// The positions of the groups to judge: not accepted, and linked to any user. The unlinked get a
-/// remark.
+/// The positions of the groups to judge: those that are not accepted, and that some request
+/// reaches. A group that no request reaches gets a remark in `not_judged`.
 fn reached_groups(model: &Inputs, groups: &[Group], not_judged: &mut Vec<Remark>) -> Vec<usize> {
     let mut open = Vec::new();
     for (position, group) in

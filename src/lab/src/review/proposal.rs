@@ -44,11 +44,12 @@ pub(super) struct Group {
 }
 
 impl Group {
-    /// What it sets, wherever that is; `None` if it changes what a service has.
+    /// Its topic and new values without the service, so that the same policy at two services
+    /// compares equal. `None` unless all edits are policies: see [`Edit::is_policy`].
     pub(super) fn policy(&self) -> Option<BTreeSet<String>> {
-        let changing = self.edits.iter().filter(|edit| edit.values[0] != edit.values[1]);
+        let changing = self.edits.iter().filter(|edit| edit.changes_value());
         let mut values =
-            BTreeSet::from_iter(changing.map(|edit| format!("{} {:?}", edit.key, edit.values[1])));
+            BTreeSet::from_iter(changing.map(|edit| format!("{} {:?}", edit.key, edit.after)));
         values.insert(self.edits[0].topic().to_owned());
         self.edits.iter().all(Edit::is_policy).then_some(values)
     }
@@ -67,7 +68,7 @@ impl Proposal {
     ) -> Result<Proposal, Error> {
         let lock = Lock::find(file, model)?;
         let has_lock = lock.is_some();
-        // Every edit of an imported value would count as a change of the files.
+        // Without the lock, the user's edits of an imported model would look like changed files.
         let text = model.scenario_text();
         if !has_lock && text.contains("Written by `hms import`") && text.contains("  # read") {
             let cause = "the file NAME.import.lock, which says what the import read, is missing";
@@ -105,7 +106,7 @@ impl Proposal {
             edit.place = locate(edit, &new, &differences);
             // A removed setting falls back on a wider one, or on its default.
             let now = effective(changed.stated_scenario(), changed.stack(), &edit.scope, &edit.key);
-            edit.values[1] = edit.values[1].take().or(now.map(|value| value.to_string()));
+            edit.after = edit.after.take().or(now.map(|value| value.to_string()));
         }
         let mut not_modelled = not_modelled([&old, &new], &differences, &edits);
         not_modelled.extend(moved.into_iter().chain(unread));
@@ -158,23 +159,19 @@ fn read_files(
         Lock::new(stated.clone(), &old.namespaces, &selection.unread(&found, file), old.format);
     routes::renumber(&mut new);
     check_is_running(old, &new).map_err(|error| origins.blame(error))?;
-    let is_known = |object: &Object| old.objects.iter().any(|earlier| earlier.name == object.name);
     let is_unchanged = !new.objects.is_empty() && differences(old, &new).is_empty();
-    // Many systems have a `frontend`.
-    let shared = new.services.values().filter(|keys| keys.contains_key("replicas")).count();
-    let is_chance = shared < stated.foreign.len()
-        && (2 * shared < new.services.len() || !old.objects.is_empty())
-        && 2 * new.objects.iter().filter(|object| is_known(object)).count() < new.objects.len();
-    if is_unchanged || (stated.is_related && !is_chance) {
+    if is_unchanged
+        || (stated.is_related && !shares_names_by_chance(old, &new, stated.foreign.len()))
+    {
         check_is_reachable(old, &new).map_err(|error| origins.blame(error))?;
         return Ok((new, origins));
     }
-    let own = listed(new.services.keys());
+    let services = listed(new.services.keys());
     let cause = if stated.foreign.is_empty() {
-        format!("the files have no settings for the model's services ({own})")
+        format!("the files have no settings for the model's services ({services})")
     } else {
         format!(
-            "the files are of another system: they have {}, and the model has {own}",
+            "the files are of another system: they have {}, and the model has {services}",
             listed(&stated.foreign)
         )
     };
@@ -182,19 +179,32 @@ fn read_files(
     Err(bad(&paths[0].display().to_string(), &cause, fix).into())
 }
 
+/// Whether the files seem to be of another system, although they name some of the model's services:
+/// many systems have a `frontend`. `foreign_services` counts those that only the files have.
+fn shares_names_by_chance(old: &Lock, new: &Lock, foreign_services: usize) -> bool {
+    let shared_services = new.services.keys().filter(|service| has_replicas(new, service)).count();
+    let known_objects = new.objects.iter().filter(|object| old.has_object(&object.name)).count();
+    let lacks_most_services = 2 * shared_services < new.services.len();
+    let are_most_objects_new = 2 * known_objects < new.objects.len();
+    shared_services < foreign_services
+        && (lacks_most_services || !old.objects.is_empty())
+        && are_most_objects_new
+}
+
 fn parse_stack(text: &str) -> Result<Configuration, Error> {
     let text = stack_text_at(Path::new("the settings"), text.to_owned());
     Ok(read_stack_text(text)?.configuration().clone())
 }
 
-fn runs(lock: &Lock, service: &str) -> bool {
+fn has_replicas(lock: &Lock, service: &str) -> bool {
     lock.services.get(service).is_some_and(|keys| keys.contains_key("replicas"))
 }
 
-/// A model cannot have a service without replicas.
+/// Refuses files that scale a service to 0, which a model cannot express.
 fn check_is_running(old: &Lock, new: &Lock) -> Result<(), BadInput> {
-    let has_stopped =
-        |name: &&String| !runs(new, name) && (runs(old, name) || old.objects.is_empty());
+    let has_stopped = |name: &&String| {
+        !has_replicas(new, name) && (has_replicas(old, name) || old.objects.is_empty())
+    };
     for service in new.services.keys().filter(has_stopped) {
         for object in &new.objects {
             let mut versions =
@@ -214,7 +224,7 @@ fn check_is_running(old: &Lock, new: &Lock) -> Result<(), BadInput> {
     Ok(())
 }
 
-/// Nor can it have pods to which no Service leads any more.
+/// Refuses files in which a Service no longer leads to its pods, which a model cannot express.
 fn check_is_reachable(old: &Lock, new: &Lock) -> Result<(), BadInput> {
     for (service, hosts) in &old.hosts {
         let Some(present) = new.hosts.get(service) else { continue };
@@ -248,11 +258,14 @@ fn check_is_reachable(old: &Lock, new: &Lock) -> Result<(), BadInput> {
     Ok(())
 }
 
-/// A forgotten file would look like the removal of all its settings.
+/// Refuses files that lack a service or a system of the import, since a forgotten file would look
+/// like the removal of all its settings.
 fn check_is_complete(path: &Path, sides: [(&Lock, &Configuration); 2]) -> Result<(), Error> {
     let [(old, old_stack), (new, new_stack)] = sides;
     let services = Vec::from_iter(
-        new.services.keys().filter(|service| runs(old, service) && !runs(new, service)),
+        new.services
+            .keys()
+            .filter(|service| has_replicas(old, service) && !has_replicas(new, service)),
     );
     let systems = Vec::from_iter(
         old_stack.systems.iter().filter(|system| !new_stack.systems.contains(system)),
@@ -299,13 +312,13 @@ fn groups(edits: Vec<Edit>) -> Vec<Group> {
 
 fn describe(name: &str, edits: &[Edit]) -> Change {
     let values = edits.iter().map(|edit| {
-        format!("{} {} {}\n", edit.scope, edit.key, edit.values[1].as_deref().unwrap_or_default())
+        format!("{} {} {}\n", edit.scope, edit.key, edit.after.as_deref().unwrap_or_default())
     });
     let digest = blake3::hash(String::from_iter(BTreeSet::from_iter(values)).as_bytes()).to_hex();
     let name =
         name.replace(|sign: char| !sign.is_ascii_alphanumeric() && !"._-".contains(sign), "_");
     // Files state many defaults beside the value that matters.
-    let mut shown = Vec::from_iter(edits.iter().filter(|edit| edit.values[0] != edit.values[1]));
+    let mut shown = Vec::from_iter(edits.iter().filter(|edit| edit.changes_value()));
     if shown.is_empty() {
         shown.extend(edits);
     }
@@ -315,7 +328,7 @@ fn describe(name: &str, edits: &[Edit]) -> Change {
         (Scope::Calls { .. }, None) => "all services".to_owned(),
     };
     let texts = shown.iter().map(|edit| edit.text());
-    // No single line shows what is accepted with a change of the whole stack.
+    // A change of the whole stack lists all its values, since no line of the files shows them.
     let text = if shown.iter().all(|edit| edit.scope == Scope::ALL_CALLS) {
         Vec::from_iter(texts).join(", ")
     } else {

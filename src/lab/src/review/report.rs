@@ -108,8 +108,9 @@ impl Review {
     /// What was not judged and what was changed, each under its heading if there is any.
     pub fn lists(&self) -> Vec<(&'static str, Vec<Remark>)> {
         let changes = |is_accepted| {
-            let own = self.changes.iter().filter(|change| change.is_accepted == is_accepted);
-            own.map(|change| Remark { text: change.text.clone(), place: change.place.clone() })
+            let listed = self.changes.iter().filter(|change| change.is_accepted == is_accepted);
+            listed
+                .map(|change| Remark { text: change.text.clone(), place: change.place.clone() })
                 .collect()
         };
         let mut lists = vec![

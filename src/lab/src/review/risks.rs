@@ -1,6 +1,7 @@
 //! The risks of today's settings: the worst sites, each with the setting that helps most when it is
 //! tried on the same cases.
 
+use std::ops::Range;
 use std::path::Path;
 
 use hms_inputs::Inputs;
@@ -16,16 +17,28 @@ use super::examples::{self, Replay, Watch, label, symptom, telling_case};
 use super::result::{Cell, Finding, Kind, listed};
 use crate::import::lock::Lock;
 
-/// The first cases of each site.
+// These numbers are chosen by hand. More cases rank the sites more reliably and take longer.
+// `tests/cli/review.rs` checks a map that they give.
+
+/// The cases with which every fault of a single service is screened.
 const CASES_FIRST: usize = 4;
-/// So many of the worst sites then get so many cases.
-const CLOSER_LOOKS: [(usize, usize); 2] = [(24, 6), (8, CASES)];
-/// The cases of a finding, and those on which all remedies are tried.
+/// The rounds of screening that follow.
+const CLOSER_LOOKS: [CloserLook; 2] =
+    [CloserLook { sites: 24, cases: 6 }, CloserLook { sites: 8, cases: CASES }];
+/// The cases on which a finding and its remedy rest.
 const CASES: usize = 8;
+/// Every usual remedy is tried on at least this many cases.
 const CASES_TRIED: usize = 3;
 /// The most findings of each figure.
 const FINDINGS: [(Figure, usize); 3] =
     [(Figure::Collapse, 1), (Figure::Errors, 3), (Figure::DuplicateWrites, 1)];
+
+/// A round that gives more cases to the sites with the most errors so far.
+struct CloserLook {
+    sites: usize,
+    /// How many cases each of them has afterwards.
+    cases: usize,
+}
 
 /// A map of the risks of a grid's model.
 pub(super) struct Map<'g, 'a> {
@@ -40,39 +53,60 @@ pub(super) struct Map<'g, 'a> {
 impl Map<'_, '_> {
     /// About how many trials it takes: at the size of the screening, and at full size.
     pub(super) fn expected_runs(&self) -> (usize, usize) {
+        // A rough allowance for the closer looks and the further cases of the whole system.
+        const FURTHER_TRIALS: usize = 80;
+        let screened = CASES_FIRST * self.grid.sites.len() + FURTHER_TRIALS;
         // Each finding tries about eight remedies.
-        (CASES_FIRST * self.grid.sites.len() + 80, FINDINGS.len() * CASES * (2 + CASES_TRIED))
+        let at_full_size = FINDINGS.len() * CASES * (2 + CASES_TRIED);
+        (screened, at_full_size)
     }
 
     pub(super) fn make(mut self, lock: &Lock) -> Result<(Vec<Cell>, Vec<Finding>), Error> {
-        let sites = 0..self.grid.sites.len();
-        let first_cases = |site: usize| {
-            (site, if self.grid.sites[site].service.is_none() { CASES } else { CASES_FIRST })
-        };
-        self.grid.run(&[self.today], Vec::from_iter(sites.clone().map(first_cases)))?;
-        for (count, cases) in CLOSER_LOOKS {
-            let worst = ranked(sites.clone(), |site| {
+        self.screen()?;
+        let findings = self.findings(lock)?;
+        let cells = self.sites().map(|site| self.cell(site)).collect();
+        Ok((cells, findings))
+    }
+
+    fn sites(&self) -> Range<usize> {
+        0..self.grid.sites.len()
+    }
+
+    /// Runs a few cases at every site, and more at the worst.
+    fn screen(&mut self) -> Result<(), Error> {
+        let first_cases = Vec::from_iter(self.sites().map(|site| {
+            let is_whole_system = self.grid.sites[site].service.is_none();
+            (site, if is_whole_system { CASES } else { CASES_FIRST })
+        }));
+        self.grid.run(&[self.today], first_cases)?;
+        for look in CLOSER_LOOKS {
+            let mut worst = ranked(self.sites(), |site| {
                 self.mean(self.today, self.risk(*site, Figure::Errors))
             });
-            self.grid
-                .run(&[self.today], worst.into_iter().take(count).map(|site| (site, cases)))?;
+            worst.truncate(look.sites);
+            self.grid.run(&[self.today], worst.into_iter().map(|site| (site, look.cases)))?;
         }
+        Ok(())
+    }
+
+    /// The worst screened risks that also show at full size. Those that need no fault come first.
+    fn findings(&mut self, lock: &Lock) -> Result<Vec<Finding>, Error> {
         let mut findings: Vec<Finding> = Vec::new();
         for (figure, count) in FINDINGS {
             let first = findings.len();
-            for site in ranked(sites.clone(), |site| self.size(*site, figure)) {
+            for site in ranked(self.sites(), |site| self.severity(*site, figure)) {
                 // One kind of fault tells the same story at most services.
                 let is_alike = |finding: &Finding| {
                     self.grid.sites[finding.cell].fault == self.grid.sites[site].fault
                 };
                 let is_told = findings.iter().any(|finding| finding.cell == site)
                     || findings[first..].iter().any(is_alike);
-                if findings.len() == first + count || is_told || self.size(site, figure) < 1.0 {
+                if findings.len() == first + count || is_told || self.severity(site, figure) < 1.0 {
                     continue;
                 }
                 self.grid.use_full_size(site);
                 self.grid.run(&[self.today], [(site, CASES)])?;
-                if self.size(site, figure) >= 1.0 {
+                if self.severity(site, figure) >= 1.0 {
                     findings.push(self.finding(self.risk(site, figure), lock)?);
                 }
             }
@@ -81,16 +115,12 @@ impl Map<'_, '_> {
         findings.sort_by_key(|finding| {
             (self.grid.sites[finding.cell].fault != Fault::None, finding.harm)
         });
-        let cell = |site| {
-            examples::cell(
-                self.grid,
-                &[self.today],
-                site,
-                Figure::Errors,
-                self.risk(site, Figure::Errors).entry,
-            )
-        };
-        Ok((sites.map(cell).collect(), findings))
+        Ok(findings)
+    }
+
+    fn cell(&self, site: usize) -> Cell {
+        let entry = self.risk(site, Figure::Errors).entry;
+        examples::cell(self.grid, &[self.today], site, Figure::Errors, entry)
     }
 
     fn mean(&self, side: Side, risk: Suspicion) -> f64 {
@@ -105,8 +135,9 @@ impl Map<'_, '_> {
         })[0]
     }
 
-    /// That figure as a multiple of what would be worse than none of it.
-    fn size(&self, site: usize, figure: Figure) -> f64 {
+    /// The mean of a figure at a site, as a multiple of the least rise from zero that counts as
+    /// worse. From 1 on, it is worth a finding.
+    fn severity(&self, site: usize, figure: Figure) -> f64 {
         self.mean(self.today, self.risk(site, figure))
             / figure.worse_from(self.grid.sites[site].fault.occasion(), 0.0)
     }
@@ -193,6 +224,7 @@ impl Map<'_, '_> {
         Ok(None)
     }
 
+    /// Whether a side lowers the risk by enough to matter, and makes no figure worse at its site.
     fn helps(&self, side: Side, risk: Suspicion) -> bool {
         let without = self.grid.paired([side, self.today], risk.site).rise(risk.figure, risk.entry);
         let with = self.grid.paired([self.today, side], risk.site);

@@ -8,8 +8,8 @@ use crate::import::lock::{Field, Format, Lock, Object};
 
 /// The lists of routes in a VirtualService and in an HTTPRoute.
 const LISTS: [&str; 2] = ["spec.http[", "spec.rules["];
-/// The beginnings of the keys that the model reads from a route, and its name.
-const POLICY: [&str; 3] = [".timeout", ".retr", ".name"];
+/// The beginnings of the keys that the model reads from a route.
+const POLICY: [&str; 2] = [".timeout", ".retr"];
 /// The conditions by which the model tells requests apart.
 const CONDITIONS: [&str; 4] = [".method", ".uri", ".path", ".sourceLabels"];
 /// In the path of a copy, it follows the position of the original.
@@ -32,6 +32,7 @@ fn split(field: &Field) -> Option<(&'static str, usize, &str)> {
     Some((list, position.parse().ok()?, rest))
 }
 
+/// Whether the first route takes some requests of a later one and does the same with them.
 fn is_copy(routes: &[&Route]) -> bool {
     let [route, later @ ..] = routes else { return false };
     let is_path = |key: &str| key.starts_with(".uri") || key.starts_with(".path");
@@ -55,7 +56,7 @@ pub(super) fn renumber(lock: &mut Lock) {
             let route = routes.entry(position).or_default();
             if let Some((_, key)) = rest.split_once(']').filter(|_| rest.starts_with(".match")) {
                 route.conditions.insert((key.to_owned(), field.digest));
-            } else if !POLICY.iter().any(|key| rest.starts_with(key)) {
+            } else if !is_policy(rest) && !rest.starts_with(".name") {
                 route.actions.insert((rest.to_owned(), field.digest));
             }
         }
@@ -79,26 +80,31 @@ pub(super) fn renumber(lock: &mut Lock) {
     }
 }
 
-/// The path of a field up to the end of its route, and the rest, if that route is a copy.
-fn of_copy(field: &Field) -> Option<(&str, &str)> {
-    field.path.split_once(']').filter(|(route, _)| route.contains(COPY))
+/// The path of a field up to the end of its route, if that route is a copy.
+fn copied_route(field: &Field) -> Option<&str> {
+    let (route, _) = field.path.split_once(']')?;
+    route.contains(COPY).then_some(route)
 }
 
 /// Whether a field of the new files belongs to a copy that the model follows: one whose policy has
 /// led to an edit, or is that of a route of the old files.
 pub(super) fn is_followed(old: &Lock, object: &Object, field: &Field, edits: &[Edit]) -> bool {
-    let Some((route, _)) = of_copy(field) else { return false };
-    let own = || object.fields.iter().filter(|it| of_copy(it).is_some_and(|it| it.0 == route));
+    let Some(route) = copied_route(field) else { return false };
+    let is_in_copy = |field: &&Field| copied_route(field) == Some(route);
+    let copy = Vec::from_iter(object.fields.iter().filter(is_in_copy));
     let is_edited =
-        |field: &Field| edits.iter().any(|edit| edit.place == Some(object.place_of(field)));
-    let policy = |field: &Field| {
-        let (_, key) = field.path.split_once(']')?;
-        POLICY[..2]
-            .iter()
-            .any(|known| key.starts_with(known))
-            .then(|| (key.to_owned(), field.digest))
-    };
-    let earlier = old.objects.iter().filter(|it| it.name == object.name).flat_map(|it| &it.fields);
-    let known = Values::from_iter(earlier.filter_map(policy));
-    own().any(is_edited) || own().filter_map(policy).all(|value| known.contains(&value))
+        |field: &&Field| edits.iter().any(|edit| edit.place == Some(object.place_of(field)));
+    let known = Values::from_iter(old.fields_of(&object.name).filter_map(policy_value));
+    copy.iter().any(is_edited)
+        || copy.into_iter().filter_map(policy_value).all(|value| known.contains(&value))
+}
+
+fn is_policy(key: &str) -> bool {
+    POLICY.iter().any(|prefix| key.starts_with(prefix))
+}
+
+/// The key within its route and the digest of a field that sets a timeout or retries.
+fn policy_value(field: &Field) -> Option<(String, u64)> {
+    let (_, key) = field.path.split_once(']')?;
+    is_policy(key).then(|| (key.to_owned(), field.digest))
 }
