@@ -38,7 +38,8 @@ pub fn check<'a>(
     jobs: usize,
 ) -> Result<Option<Expensive>, TooLarge> {
     let costs = scenarios.into_iter().map(|inputs| (estimate(inputs), inputs));
-    let Some((cost, largest)) = costs.max_by(|one, other| one.0.memory.total_cmp(&other.0.memory))
+    let Some((cost, largest)) =
+        costs.max_by(|(cost, _), (other, _)| cost.memory.total_cmp(&other.memory))
     else {
         return Ok(None);
     };
@@ -53,6 +54,6 @@ pub fn check<'a>(
 /// The scenario with whichever preset needs the most memory on it.
 pub fn with_largest_preset(inputs: &Inputs, presets: &[Preset]) -> Inputs {
     let memory = |preset: &&Preset| Cost::of(inputs.scenario(), &preset.stack).memory;
-    let largest = presets.iter().max_by(|one, other| memory(one).total_cmp(&memory(other)));
+    let largest = presets.iter().max_by(|preset, other| memory(preset).total_cmp(&memory(other)));
     largest.map_or_else(|| inputs.clone(), |preset| inputs.with_stack(preset.stack.clone()))
 }

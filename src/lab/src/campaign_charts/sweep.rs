@@ -64,7 +64,7 @@ pub fn sweep_objectives(layout: &Layout) -> Vec<Objective> {
 pub struct SweepChart {
     /// The chart.
     pub chart: Chart,
-    /// The position of each point or cell, with its configuration.
+    /// The position of each point or tile, with its configuration.
     pub points: Vec<([f64; 2], usize)>,
 }
 

@@ -83,25 +83,25 @@ pub fn compare(
     second: &Side,
     objectives: &[&'static Definition],
 ) -> Option<Comparison> {
-    let both: Vec<(&RunKey, &Measured, &Measured)> = first
-        .cells
-        .iter()
-        .filter_map(|(run, cell)| Some((run, cell, second.cells.get(run)?)))
-        .collect();
-    if both.is_empty() {
+    let mut first_runs = Vec::new();
+    let mut second_runs = Vec::new();
+    let mut failures = Vec::new();
+    for (key, first_run) in &first.cells {
+        let Some(second_run) = second.cells.get(key) else { continue };
+        first_runs.push(first_run);
+        second_runs.push(second_run);
+        if let Some(reason) = first_run.as_ref().err().or(second_run.as_ref().err()) {
+            failures.push((key.clone(), reason.clone()));
+        }
+    }
+    let pairs = first_runs.len();
+    if pairs == 0 {
         return None;
     }
-    let cells: (Vec<&Measured>, Vec<&Measured>) =
-        both.iter().map(|(_, one, other)| (*one, *other)).unzip();
-    let failure = |(run, one, other): &(&RunKey, &Measured, &Measured)| {
-        let reason = one.as_ref().err().or(other.as_ref().err())?;
-        Some(((*run).clone(), reason.clone()))
-    };
-    let unknown = |objective: &&&'static Definition| {
-        first.unknown.contains(&objective.name) || second.unknown.contains(&objective.name)
-    };
-    let known: Vec<&'static Definition> =
-        objectives.iter().filter(|objective| !unknown(objective)).copied().collect();
+    let (unknown, known): (Vec<&Definition>, Vec<&Definition>) =
+        objectives.iter().copied().partition(|objective| {
+            first.unknown.contains(&objective.name) || second.unknown.contains(&objective.name)
+        });
     let scenarios = first
         .texts
         .iter()
@@ -109,11 +109,11 @@ pub fn compare(
     Some(Comparison {
         differences: differences(first, second),
         scenarios: scenarios.map(|(name, _)| name.clone()).collect(),
-        pairs: both.len(),
-        left_out: (first.cells.len() - both.len(), second.cells.len() - both.len()),
-        failures: both.iter().filter_map(failure).collect(),
-        unknown: objectives.iter().filter(unknown).map(|objective| objective.name).collect(),
-        objectives: against(&cells.0, &[cells.1], &known).remove(0),
+        pairs,
+        left_out: (first.cells.len() - pairs, second.cells.len() - pairs),
+        failures,
+        unknown: unknown.iter().map(|objective| objective.name).collect(),
+        objectives: against(&first_runs, &[second_runs], &known).remove(0),
     })
 }
 
@@ -168,15 +168,15 @@ fn differing_overrides(first: &Configuration, second: &Configuration) -> Vec<Dif
         .chain(second.keys())
         .filter(|name| first.get(*name) != second.get(*name))
         .collect();
-    let told = |settings: &BTreeMap<String, String>, name: &String| {
+    let value_text = |settings: &BTreeMap<String, String>, name: &String| {
         settings.get(name).map_or("no override", String::as_str).to_owned()
     };
     names
         .into_iter()
         .map(|name| Difference {
             name: name.clone(),
-            first: told(&first, name),
-            second: told(&second, name),
+            first: value_text(&first, name),
+            second: value_text(&second, name),
         })
         .collect()
 }
@@ -185,15 +185,15 @@ fn differing_overrides(first: &Configuration, second: &Configuration) -> Vec<Dif
 fn differences(first: &Side, second: &Side) -> Vec<Difference> {
     let stacks = differing(&first.stack, &second.stack).into_iter();
     let paths: BTreeSet<&String> = first.settings.keys().chain(second.settings.keys()).collect();
-    let told = |side: &Side, path: &str| {
+    let value_text = |side: &Side, path: &str| {
         side.settings.get(path).cloned().unwrap_or_else(|| "as in the file".to_owned())
     };
     let settings =
         paths.into_iter().filter(|path| first.settings.get(*path) != second.settings.get(*path));
     let settings = settings.map(|path| Difference {
         name: path.clone(),
-        first: told(first, path),
-        second: told(second, path),
+        first: value_text(first, path),
+        second: value_text(second, path),
     });
     stacks.chain(settings).collect()
 }

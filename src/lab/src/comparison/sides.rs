@@ -134,9 +134,9 @@ impl Side {
                     .map(|definition| definition.name)
                     .filter(|name| found(name).is_none()),
             );
-            let cell = DEFINITIONS.iter().map(|definition| value(definition.name)).collect();
+            let values = DEFINITIONS.iter().map(|definition| value(definition.name)).collect();
             side.texts.insert(scenario.clone(), digest(inputs.scenario_text()));
-            side.cells.insert((scenario.clone(), inputs.seed()), Ok(cell));
+            side.cells.insert((scenario.clone(), inputs.seed()), Ok(values));
         }
         Some(side)
     }
@@ -178,7 +178,7 @@ fn of_run(named: &str, folder: &Path) -> Result<Side, SideError> {
             .copied()
             .filter(|value| !value.is_nan())
     };
-    let cell = DEFINITIONS.iter().map(|definition| value(definition.name)).collect();
+    let values = DEFINITIONS.iter().map(|definition| value(definition.name)).collect();
     let stack =
         parse_stack(&folder.join(hms_results::STACK).display().to_string(), &manifest.stack_text)?;
     let run = (manifest.scenario.clone(), Seed(manifest.seed));
@@ -188,7 +188,7 @@ fn of_run(named: &str, folder: &Path) -> Result<Side, SideError> {
         settings: BTreeMap::new(),
         texts: [(manifest.scenario.clone(), digest(&manifest.scenario_text))].into(),
         noticed: noticed_in(folder)?.into_values().map(|faults| (run.clone(), faults)).collect(),
-        cells: [(run, Ok(cell))].into(),
+        cells: [(run, Ok(values))].into(),
         unknown: DEFINITIONS
             .iter()
             .map(|definition| definition.name)

@@ -8,7 +8,7 @@ use super::*;
 
 /// A side that gives availability and time to mitigate on this many seeds of one scenario.
 fn side(name: &str, seeds: std::ops::Range<u64>, give: impl Fn(u64) -> (f64, Option<f64>)) -> Side {
-    let cell = |seed: u64| -> Measured {
+    let measured = |seed: u64| -> Measured {
         let (availability, mitigation) = give(seed);
         let value = |definition: &Definition| match definition.name {
             "availability" => Some(availability),
@@ -23,7 +23,7 @@ fn side(name: &str, seeds: std::ops::Range<u64>, give: impl Fn(u64) -> (f64, Opt
         stack: Configuration::default(),
         settings: BTreeMap::new(),
         texts: BTreeMap::new(),
-        cells: seeds.map(|seed| (("scenario".to_owned(), Seed(seed)), cell(seed))).collect(),
+        cells: seeds.map(|seed| (("scenario".to_owned(), Seed(seed)), measured(seed))).collect(),
         noticed: BTreeMap::new(),
         unknown: Vec::new(),
     }
@@ -80,12 +80,12 @@ fn more_comparisons_need_more_evidence() {
     let give = |gain: f64| side("", 0..9, move |seed| (0.5 * common(seed) + gain, None));
     let base = give(0.0);
     let better = give(0.01);
-    fn cells(side: &Side) -> Vec<&Measured> {
+    fn runs(side: &Side) -> Vec<&Measured> {
         side.cells.values().collect()
     }
     let asked = &asked()[..1];
     for (count, shown) in [(1, Better::Second), (10, Better::Second), (14, Better::Inconclusive)] {
-        let found = against(&cells(&base), &vec![cells(&better); count], asked);
+        let found = against(&runs(&base), &vec![runs(&better); count], asked);
         assert!(
             found.len() == count && found.iter().all(|objectives| objectives[0].better == shown),
             "{count}"
@@ -95,7 +95,7 @@ fn more_comparisons_need_more_evidence() {
     let alone = compare(&base, &better, asked).unwrap();
     assert_eq!(
         alone.objectives[0].difference,
-        against(&cells(&base), &[cells(&better)], asked)[0][0].difference
+        against(&runs(&base), &[runs(&better)], asked)[0][0].difference
     );
 }
 
@@ -132,7 +132,7 @@ fn a_difference_that_is_not_shown_says_how_many_worlds_would_show_it() {
     .unwrap();
     let compared = &found.objectives[0];
     assert_eq!(compared.better, Better::Inconclusive);
-    assert!((17..=30).contains(&compared.pairs_needed.unwrap()), "{one:?}");
+    assert!((17..=30).contains(&compared.pairs_needed.unwrap()), "{compared:?}");
     let none = compare(
         &side("a", 0..16, |_| (0.5, None)),
         &side("b", 0..16, |seed| (0.5 + 0.01 * (seed % 2) as f64 - 0.005, None)),
@@ -225,7 +225,7 @@ fn runs_at_hand_are_the_side_that_their_folder_would_be() {
         let path = folder.path().join(inputs.seed().0.to_string());
         hms_results::write(&path, inputs, outcome, &hms_results::Build::default()).unwrap();
         let stored = open(path.to_str().unwrap()).unwrap();
-        assert!(stored.cells.iter().all(|(world, cell)| side.cells[world] == *cell));
+        assert!(stored.cells.iter().all(|(world, measured)| side.cells[world] == *measured));
         assert_eq!((&stored.texts, &stored.stack), (&side.texts, &side.stack));
     }
     assert_eq!(side.cells.len(), 2);

@@ -213,16 +213,7 @@ pub fn export_changes(
     let mut written =
         settings::export(options.system, &translation.request(&changes, &found.settings))?;
     written.files.retain(|file| file.before.as_ref() != Some(&file.after));
-    let omission = |unsupported: &settings::Unsupported| Omission {
-        setting: describe(&unsupported.setting),
-        reason: unsupported.reason.clone(),
-    };
-    let of_stack = recommendation.parameters.iter().map(|setting| Omission {
-        setting: setting.clone(),
-        reason: "only HMS's own stack has it; use best/recommended.toml there".to_owned(),
-    });
-    let omitted: Vec<Omission> =
-        withheld.iter().chain(&written.unsupported).map(omission).chain(of_stack).collect();
+    let omitted = omissions(recommendation, withheld.iter().chain(&written.unsupported));
     if written.files.is_empty() {
         return Err(Error::NothingToWrite { system: options.system, omitted });
     }
@@ -241,6 +232,8 @@ pub fn export_changes(
         }
         (text, root, names)
     };
+
+    // Judge the settings as they were written, which may differ from the recommended ones.
     let effect = translation.effect(recommendation, &written.applied).map_err(Error::Verdict)?;
     if let Some(writes) = endangered_writes(recommendation, &effect.stack) {
         let headline = format!("As they can be written, they would repeat the writes to {writes}.");
@@ -281,6 +274,22 @@ pub fn export_changes(
     })
 }
 
+/// The settings that cannot be written, then the parameters that no real system has.
+fn omissions<'a>(
+    recommendation: &Recommendation,
+    unsupported: impl Iterator<Item = &'a settings::Unsupported>,
+) -> Vec<Omission> {
+    let of_system = unsupported.map(|change| Omission {
+        setting: describe(&change.setting),
+        reason: change.reason.clone(),
+    });
+    let of_stack = recommendation.parameters.iter().map(|setting| Omission {
+        setting: setting.clone(),
+        reason: "only HMS's own stack has it; use best/recommended.toml there".to_owned(),
+    });
+    of_system.chain(of_stack).collect()
+}
+
 fn read_recommendation(folder: &Path) -> Result<Recommendation, NoRecommendation> {
     let what = match FolderKind::of(folder) {
         FolderKind::Sweep => "holds a sweep, which recommends no changes",
@@ -303,10 +312,8 @@ fn read_files(
     let mut found = Found::read(&options.patch)?;
     let command = |paths: &str| {
         let system = options.system.name();
-        let out = options
-            .out
-            .as_ref()
-            .map_or(String::new(), |folder| format!(" --out {}", quoted(folder)));
+        let out =
+            options.out.as_ref().map_or(String::new(), |file| format!(" --out {}", quoted(file)));
         let force = if options.force { " --force" } else { "" };
         format!("hms export {} --to {system} --patch {paths}{out}{force}", quoted(folder))
     };

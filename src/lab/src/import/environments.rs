@@ -36,14 +36,14 @@ pub(super) fn find(parts: &[Part]) -> Vec<Set> {
     let sets = sorter.split(required.collect(), 0);
     let units = Vec::from_iter(sets.into_iter().map(|set| sorter.unit(set)));
     let mut found: Vec<Set> = Vec::new();
-    let mut seeds = Vec::from_iter(&units);
-    seeds.sort_by_key(|unit| !has_services(&unit.set));
-    for seed in seeds {
-        if !found.iter().any(|known| known.is_superset(&seed.set)) {
-            found.push(sorter.complete(seed, &units));
+    let mut starts = Vec::from_iter(&units);
+    starts.sort_by_key(|unit| !has_services(&unit.set));
+    for start in starts {
+        if !found.iter().any(|known| known.is_superset(&start.set)) {
+            found.push(sorter.environment_around(start, &units));
         }
     }
-    // What several environments share is none itself.
+    // A base that several environments use is not an environment.
     let is_shared = |set: &Set| {
         !sorter.clash(set, &all) && found.iter().any(|other| other != set && other.is_superset(set))
     };
@@ -58,9 +58,9 @@ fn has_only_routes(part: &Part) -> bool {
 /// The rivals of each part.
 fn rivals(parts: &[Part]) -> Vec<Set> {
     let mut rivals = vec![Set::new(); parts.len()];
-    let mut add = |one: usize, other: usize| {
-        rivals[one].insert(other);
-        rivals[other].insert(one);
+    let mut add = |part: usize, rival: usize| {
+        rivals[part].insert(rival);
+        rivals[rival].insert(part);
     };
     // As with `kubectl apply`, a file that the user names may replace an object.
     // So may a file of routes, if all files lie in a folder that the user names.
@@ -70,17 +70,10 @@ fn rivals(parts: &[Part]) -> Vec<Set> {
         |part: &Part| part.is_file() && (part.at.is_named() || (is_flat && has_only_routes(part)));
     let mut claimants: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
     for (index, part) in parts.iter().enumerate().filter(|(_, part)| !is_exempt(part)) {
-        for (claim, content) in &part.outline.claims {
+        for claim in part.outline.claims.keys() {
             let earlier = claimants.entry(claim).or_default();
             for other in earlier.iter() {
-                // Versions of an application each bring its Service.
-                let is_whole = |part: &Part| !part.is_file() || !part.outline.services.is_empty();
-                let are_versions =
-                    claim.starts_with("Service ") && is_whole(part) && is_whole(&parts[*other]);
-                if are_versions
-                    || content.is_none()
-                    || *content != parts[*other].outline.claims[claim]
-                {
+                if disagree_on(claim, part, &parts[*other]) {
                     add(index, *other);
                 }
             }
@@ -95,10 +88,23 @@ fn rivals(parts: &[Part]) -> Vec<Set> {
         if ours.environment.is_some() || ours.part.outline.is_proxy() || !ours.part.is_file() {
             let others =
                 (0..parts.len()).filter(|other| *other != index && ours.excludes(&signs[*other]));
-            others.for_each(|other| add(index, other));
+            for other in others {
+                add(index, other);
+            }
         }
     }
     rivals
+}
+
+/// Whether two parts that both define `claim` are versions of each other, and do not just repeat it.
+fn disagree_on(claim: &str, first: &Part, second: &Part) -> bool {
+    // Each version of an application brings its own Service, even if that is the same in all.
+    let is_application = |part: &Part| !part.is_file() || !part.outline.services.is_empty();
+    if claim.starts_with("Service ") && is_application(first) && is_application(second) {
+        return true;
+    }
+    let content = &first.outline.claims[claim];
+    content.is_none() || *content != second.outline.claims[claim]
 }
 
 /// What shows that parts are versions of each other although their names differ.
@@ -145,10 +151,9 @@ impl<'a> Signs<'a> {
             return false;
         }
         // Each of two services may run a proxy of its own.
-        let are_peers = self.owner.zip(other.owner).is_some_and(|(one, other)| one != other);
-        if self.environment.zip(other.environment).is_some_and(|(one, other)| one != other)
-            || (!are_peers
-                && self.project.zip(other.project).is_some_and(|(one, other)| one != other))
+        let are_peers = known_to_differ(self.owner, other.owner);
+        if known_to_differ(self.environment, other.environment)
+            || (!are_peers && known_to_differ(self.project, other.project))
         {
             return true;
         }
@@ -175,28 +180,35 @@ impl<'a> Signs<'a> {
         }
         let are_defaults = self.part.at.path == other.part.at.path && self.part.values().is_empty();
         let runs_the_same = !theirs.images.is_empty() && theirs.images.is_subset(&ours.images);
-        // Two tiers may run one image.
-        let calls = |one: &Outline, other: &Outline| {
-            other
-                .services
-                .iter()
-                .any(|service| one.references.contains(service) && !one.names.contains(service))
-        };
-        let are_tiers = || {
-            ours.services.len() == 1
-                && theirs.services.len() == 1
-                && (calls(ours, theirs) || calls(theirs, ours))
-        };
-        !self.part.is_file() && (are_defaults || (runs_the_same && !are_tiers()))
+        !self.part.is_file() && (are_defaults || (runs_the_same && !are_tiers(ours, theirs)))
     }
+}
+
+fn known_to_differ<T: PartialEq>(first: Option<T>, second: Option<T>) -> bool {
+    first.is_some() && second.is_some() && first != second
+}
+
+/// Whether these are two services of which one calls the other. Such tiers may run the same image
+/// without being versions of each other.
+fn are_tiers(first: &Outline, second: &Outline) -> bool {
+    first.services.len() == 1
+        && second.services.len() == 1
+        && (calls(first, second) || calls(second, first))
+}
+
+fn calls(caller: &Outline, callee: &Outline) -> bool {
+    callee
+        .services
+        .iter()
+        .any(|service| caller.references.contains(service) && !caller.names.contains(service))
 }
 
 /// Whether two workloads have the same place in the folders of different services, as
 /// `web/k8s/app.yaml` and `cart/k8s/app.yaml` do.
-fn are_siblings(one: &Part, other: &Part) -> bool {
-    let [ours, theirs] = [one, other].map(|part| Vec::from_iter(part.at.path.iter().rev()));
+fn are_siblings(first: &Part, second: &Part) -> bool {
+    let [ours, theirs] = [first, second].map(|part| Vec::from_iter(part.at.path.iter().rev()));
     let differences = ours.iter().zip(&theirs).filter(|(ours, theirs)| ours != theirs).count();
-    [one, other].iter().all(|part| !part.outline.images.is_empty())
+    [first, second].iter().all(|part| !part.outline.images.is_empty())
         && ours.len() == theirs.len()
         && differences == 1
         && ours.iter().take(2).eq(theirs.iter().take(2))
@@ -217,8 +229,9 @@ struct Sorter<'a> {
 }
 
 impl<'a> Sorter<'a> {
-    fn clash(&self, one: &Set, other: &Set) -> bool {
-        one.iter().any(|part| !self.rivals[*part].is_disjoint(other))
+    /// Whether a part of one set has a rival in the other.
+    fn clash(&self, first: &Set, second: &Set) -> bool {
+        first.iter().any(|part| !self.rivals[*part].is_disjoint(second))
     }
 
     /// The files of routes in folders that offer several versions of a route, as tutorials do.
@@ -282,16 +295,17 @@ impl<'a> Sorter<'a> {
     }
 
     /// A unit with all that belongs to it.
-    fn complete(&self, seed: &Unit<'a>, units: &[Unit<'a>]) -> Set {
+    fn environment_around(&self, start: &Unit<'a>, units: &[Unit<'a>]) -> Set {
         let mut nearest_first = Vec::from_iter(units);
         nearest_first.sort_by_cached_key(|unit| {
-            let is_alike = unit.environment == seed.environment;
-            std::cmp::Reverse((is_alike, self.shared_depth(&seed.set, &unit.set)))
+            let is_alike = unit.environment == start.environment;
+            std::cmp::Reverse((is_alike, self.shared_depth(&start.set, &unit.set)))
         });
-        // The loop below would take these too, with a search of all units for each.
-        let mut set = seed.set.clone();
+        // Add the units of the same named environment in one pass. The loop below would find them
+        // too, but more slowly.
+        let mut set = start.set.clone();
         for unit in nearest_first.iter().filter(|unit| unit.environment.is_some()) {
-            if unit.environment == seed.environment && !self.clash(&unit.set, &set) {
+            if unit.environment == start.environment && !self.clash(&unit.set, &set) {
                 set.extend(&unit.set);
             }
         }
@@ -338,9 +352,10 @@ impl<'a> Sorter<'a> {
             })
     }
 
-    fn shared_depth(&self, one: &Set, other: &Set) -> usize {
+    /// How many leading components the paths of the first parts of two sets have in common.
+    fn shared_depth(&self, first: &Set, second: &Set) -> usize {
         let steps =
             |set: &Set| set.first().map(|part| &self.parts[*part].at.path).into_iter().flatten();
-        steps(one).zip(steps(other)).take_while(|(one, other)| one == other).count()
+        steps(first).zip(steps(second)).take_while(|(ours, theirs)| ours == theirs).count()
     }
 }

@@ -56,7 +56,8 @@ pub(super) fn relative(file: &Path, folder: &Path) -> PathBuf {
         |above: &Path| Some(above.canonicalize().ok()?.join(file.strip_prefix(above).ok()?));
     let real = file.ancestors().skip(1).find_map(resolve).unwrap_or_else(|| file.clone());
     let folder = canonical(folder);
-    let shared = real.iter().zip(&folder).take_while(|(one, other)| one == other).count();
+    let shared =
+        real.iter().zip(&folder).take_while(|(of_file, of_folder)| of_file == of_folder).count();
     let up = PathBuf::from_iter(folder.iter().skip(shared).map(|_| ".."));
     up.join(PathBuf::from_iter(real.iter().skip(shared)))
 }

@@ -217,8 +217,11 @@ impl Menu<'_> {
         // A command names only the unread files below its own paths.
         let mut unread = self.found.unknown.clone();
         for part in self.parts.iter().chain(self.broken) {
-            let inputs =
-                if let Origin::Overlay(it) = &part.origin { &it.inputs } else { part.values() };
+            let inputs = if let Origin::Overlay(overlay) = &part.origin {
+                &overlay.inputs
+            } else {
+                part.values()
+            };
             for input in inputs {
                 unread.remove(&input.display().to_string());
             }
@@ -241,12 +244,12 @@ impl Menu<'_> {
             .map(|index| &self.parts[index]);
         let others =
             others.filter(|part| !part.outline.is_inert()).chain(self.broken).map(|part| &part.at);
-        let packages = found.kustomizations.iter().chain(found.charts.iter().map(|it| &it.0));
+        let packages = found.kustomizations.iter().chain(found.charts.iter().map(|(at, _)| at));
         let foreign = Vec::from_iter(others.chain(packages).map(|at| &at.path));
         let mut paths = Vec::new();
         for part in set.iter().map(|index| &self.parts[*index]) {
             if part.is_file() {
-                paths.extend(Some(widest(&part.at, &foreign)).filter(|path| !paths.contains(path)));
+                push_once(&mut paths, widest(&part.at, &foreign));
                 continue;
             }
             let folder = folder_of(&part.at.path);
@@ -265,7 +268,7 @@ impl Menu<'_> {
             Vec::from_iter(found.files.iter().map(|(at, _)| at).chain(packages).map(|at| &at.path));
         for at in &found.measurements {
             if !paths.contains(&at.root.as_path()) {
-                paths.extend(Some(widest(at, &foreign)).filter(|path| !paths.contains(path)));
+                push_once(paths, widest(at, &foreign));
             }
         }
     }
@@ -282,4 +285,10 @@ fn widest<'a>(file: &'a Located, foreign: &[&PathBuf]) -> &'a Path {
         widest = folder;
     }
     widest
+}
+
+fn push_once<'a>(paths: &mut Vec<&'a Path>, path: &'a Path) {
+    if !paths.contains(&path) {
+        paths.push(path);
+    }
 }

@@ -139,8 +139,8 @@ impl Outcome {
     /// The object of `hms import --json`.
     pub fn to_json(&self) -> Value {
         let notes = |kind: NoteKind| -> Vec<Value> {
-            let own = self.notes.iter().filter(|note| note.kind == kind);
-            own.map(|note| {
+            let of_kind = self.notes.iter().filter(|note| note.kind == kind);
+            of_kind.map(|note| {
                 let place = note.place.as_ref();
                 let line = place.and_then(|place| place.line);
                 json!({ "text": note.text, "file": place.map(|place| &place.file), "line": line })
@@ -189,6 +189,8 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
         check_free(path, options.force)?;
     }
     check_free(&Lock::path(&options.out), true)?;
+
+    // Select the files of one system.
     let mut found = Found::read(paths)?;
     let command = &|paths: &str| options.command(paths);
     let request = selection::Request {
@@ -207,6 +209,8 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
     let mut notes = [selection.notes.clone(), notes_on_files(&found)].concat();
     let unread = selection.unread(&found, &options.out);
     let origins = selection.origins();
+
+    // Build the model, and compare it with the traces.
     let (measured, mut settings) =
         read_system(&mut found, &options.backends).map_err(|error| origins.blame(error))?;
     for place in settings.settings.iter_mut().filter_map(|setting| setting.place.as_mut()) {
@@ -218,17 +222,7 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
         check_has_services(&settings, &paths[0], &notes)?;
     }
     let mut texts = scenario::import(measured.as_ref(), &settings, &wanted)?;
-    let parse = |texts: &Import| {
-        Inputs::from_edited(&texts.scenario, &texts.stack, Path::new(""), Seed(1), Detail::Changes)
-            .map_err(|error| model_error(error, &found.settings))
-    };
-    let mut inputs = parse(&texts)?;
-    // The search changes calls in the files of the last system.
-    let system =
-        settings.systems.iter().max().filter(|system| **system != settings::System::Kubernetes);
-    if system.is_some_and(|system| fixed::mark(&mut texts, &inputs, *system, &found.settings)) {
-        inputs = parse(&texts)?;
-    }
+    let inputs = load_and_mark_fixed(&mut texts, &settings, &found.settings)?;
     let check = measured.map(|model| match cost::check([&inputs], 1, 1)? {
         Some(_) => Err(model_check::Error::Expensive),
         None => model_check::compare(&inputs, &model, wanted.sampling, stop),
@@ -236,22 +230,17 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
     if stop() {
         return Err(Error::Interrupted);
     }
+
+    // Write it, with the lock that a later review compares files against.
     let stated = scenario::stated::read(inputs.stated_scenario(), &found.settings)?;
-    // The paths in the lock begin in its folder.
+    // The paths in the lock are relative to its folder, so that has to exist first.
     let folder = layout::folder_of(&options.out);
     std::fs::create_dir_all(folder).map_err(FileError::new("make", folder))?;
     let lock_text = Lock::new(stated, &options.namespaces, &unread, Format::WithoutSecrets)
         .into_text(&options.out, &origins);
-    let lock = (!found.settings.is_empty()).then(|| Lock::path(&options.out));
-    let mut outputs = vec![
-        (stack.as_path(), texts.stack.as_bytes()),
-        (options.out.as_path(), texts.scenario.as_bytes()),
-    ];
-    outputs.extend(lock.as_deref().map(|path| (path, lock_text.as_bytes())));
-    single_files::replace_all(&outputs)?;
-    if lock.is_none() {
-        single_files::remove(&Lock::path(&options.out))?;
-    }
+    let lock_text = (!found.settings.is_empty()).then_some(lock_text.as_str());
+    let lock = write_files(&options.out, &stack, &texts, lock_text)?;
+
     notes.extend(texts.notes);
     for place in notes.iter_mut().filter_map(|note| note.place.as_mut()) {
         *place = origins.of(place);
@@ -259,6 +248,46 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
     notes.sort_by_key(|note| note.kind);
     let settings_files = selection.paths();
     Ok(Outcome { scenario: options.out.clone(), stack, lock, inputs, settings_files, notes, check })
+}
+
+/// Loads the imported texts, and marks in them the settings that no export could write.
+fn load_and_mark_fixed(
+    texts: &mut Import,
+    settings: &settings::SystemSettings,
+    sources: &[Source],
+) -> Result<Inputs, Error> {
+    let inputs = load(texts, sources)?;
+    // The search changes calls in the files of the last system.
+    if let Some(&system) = settings.systems.iter().max()
+        && system != settings::System::Kubernetes
+        && fixed::mark(texts, &inputs, system, sources)
+    {
+        return load(texts, sources);
+    }
+    Ok(inputs)
+}
+
+fn load(texts: &Import, sources: &[Source]) -> Result<Inputs, Error> {
+    Inputs::from_edited(&texts.scenario, &texts.stack, Path::new(""), Seed(1), Detail::Changes)
+        .map_err(|error| model_error(error, sources))
+}
+
+/// Writes the model, and returns the path of its lock. Without a new lock, an old one is removed.
+fn write_files(
+    scenario: &Path,
+    stack: &Path,
+    texts: &Import,
+    lock_text: Option<&str>,
+) -> Result<Option<PathBuf>, Error> {
+    let lock = Lock::path(scenario);
+    let mut outputs = vec![(stack, texts.stack.as_bytes()), (scenario, texts.scenario.as_bytes())];
+    outputs.extend(lock_text.map(|text| (lock.as_path(), text.as_bytes())));
+    single_files::replace_all(&outputs)?;
+    if lock_text.is_none() {
+        single_files::remove(&lock)?;
+        return Ok(None);
+    }
+    Ok(Some(lock))
 }
 
 /// Measures the traces, if there are any, and reads the settings. Each needs names from the other.

@@ -41,7 +41,7 @@ pub(super) fn read(name: &str, mut file: &File, spans: &mut Spans) -> Result<usi
         return Ok(0);
     }
     let table = SpanTable::new(name, &names)?;
-    let mut cells = vec![String::new(); names.len()];
+    let mut values = vec![String::new(); names.len()];
     let mut rows = 0;
     for group in &metadata.row_groups {
         if group.num_rows() > SPANS_MAX - rows {
@@ -55,11 +55,11 @@ pub(super) fn read(name: &str, mut file: &File, spans: &mut Spans) -> Result<usi
         }
         for row in 0..group.num_rows() {
             for (position, column) in &columns {
-                cells[*position].clear();
-                cells[*position].push_str(column.cell(row));
+                values[*position].clear();
+                values[*position].push_str(column.value(row));
             }
             rows += 1;
-            table.push(rows, &|position| &cells[position], spans)?;
+            table.push(rows, &|position| &values[position], spans)?;
         }
     }
     Ok(rows)
@@ -80,15 +80,15 @@ fn column_name(field: &Field) -> &str {
     }
 }
 
-/// The cells of a column as one text.
+/// The values of a column as one text.
 struct Column {
     text: String,
-    /// Where each cell begins, and where the last one ends.
+    /// Where each value begins, and where the last one ends.
     bounds: Vec<usize>,
 }
 
 impl Column {
-    fn cell(&self, row: usize) -> &str {
+    fn value(&self, row: usize) -> &str {
         &self.text[self.bounds[row]..self.bounds[row + 1]]
     }
 }
@@ -107,10 +107,10 @@ fn read_column(mut file: &File, group: &RowGroupMetadata, field: &Field) -> Pola
     }
     let mut column = Column { text: String::new(), bounds: vec![0] };
     for array in column_iter_to_arrays(pages, types, field.clone(), None)?.0 {
-        let write_cell = cell_writer(array.as_ref());
+        let write_value = value_writer(array.as_ref());
         for row in 0..array.len() {
             if array.is_valid(row) {
-                write_cell(&mut column.text, row).expect("a string takes any text");
+                write_value(&mut column.text, row).expect("a string takes any text");
             }
             column.bounds.push(column.text.len());
         }
@@ -121,9 +121,9 @@ fn read_column(mut file: &File, group: &RowGroupMetadata, field: &Field) -> Pola
     Ok(column)
 }
 
-type CellWriter<'a> = Box<dyn Fn(&mut String, usize) -> fmt::Result + 'a>;
+type ValueWriter<'a> = Box<dyn Fn(&mut String, usize) -> fmt::Result + 'a>;
 
-fn cell_writer(array: &dyn Array) -> CellWriter<'_> {
+fn value_writer(array: &dyn Array) -> ValueWriter<'_> {
     let any = array.as_any();
     // Timestamps too: their size tells their unit.
     if let Some(numbers) = any.downcast_ref::<Int64Array>() {

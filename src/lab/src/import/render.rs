@@ -285,8 +285,8 @@ impl<'a> Renderer<'a> {
                 continue;
             }
             // Helm reads this argument as a row of CSV.
-            let cell = file.display().to_string().replace('"', "\"\"");
-            arguments.push(format!("--values=\"{cell}\"").into());
+            let escaped = file.display().to_string().replace('"', "\"\"");
+            arguments.push(format!("--values=\"{escaped}\"").into());
         }
         // A schema can refer to others by URL. Helm has the flag since 3.16.
         if ["values.schema.json", "charts"].iter().any(|name| folder.join(name).exists()) {

@@ -35,6 +35,7 @@ impl Selection {
     pub(crate) fn make(found: &mut Found, request: &Request<'_>) -> Result<Selection, BadInput> {
         let has_model = request.has_model || !found.traces.is_empty();
         let renderer = &RefCell::new(Renderer::new(request.stop));
+        // The menu calls this closure to test each command before it offers it.
         Selection::choose(found, request, renderer, &|paths, namespaces| {
             let mut found = Found::read(paths)?;
             Selection::choose(
@@ -80,7 +81,15 @@ impl Selection {
         }
         selection.parts = parts;
         selection.leave_out_idle_proxies(found);
-        for part in &selection.parts {
+        selection.record_rendering(found, request);
+        request.namespaces.iter().for_each(|name| found.spans.choose_namespace(name));
+        found.settings = selection.parts.iter().flat_map(|part| part.sources.clone()).collect();
+        Ok(selection)
+    }
+
+    /// Marks the inputs of overlays and charts as used, and collects the notes on their releases.
+    fn record_rendering(&mut self, found: &mut Found, request: &Request<'_>) {
+        for part in &self.parts {
             if let Origin::Overlay(overlay) = &part.origin {
                 found.mark_used(&overlay.inputs);
             }
@@ -95,15 +104,12 @@ impl Selection {
                         .namespace
                         .as_ref()
                         .is_none_or(|name| request.namespaces.contains(name));
-                selection.notes.extend(release.notes.iter().filter(|_| is_chosen).cloned());
+                self.notes.extend(release.notes.iter().filter(|_| is_chosen).cloned());
             }
         }
-        let unknown = selection.parts.iter().flat_map(|part| &part.unknown_releases);
+        let unknown = self.parts.iter().flat_map(|part| &part.unknown_releases);
         let heading = "releases that HMS cannot render; pipe their manifests to `hms import -`";
-        selection.notes.extend(Note::listing(NoteKind::Unknown, heading, unknown));
-        request.namespaces.iter().for_each(|name| found.spans.choose_namespace(name));
-        found.settings = selection.parts.iter().flat_map(|part| part.sources.clone()).collect();
-        Ok(selection)
+        self.notes.extend(Note::listing(NoteKind::Unknown, heading, unknown));
     }
 
     /// Where the rendered lines come from.
@@ -176,39 +182,22 @@ impl Selection {
             part.trace(&mut origins);
             part.error = part.error.take().map(|error| origins.blame(error));
         }
-        parts.retain(|part| {
-            let Some(error) = &part.error else { return true };
-            let matters = !part.is_file()
-                || !part.unknown_releases.is_empty()
-                || part.at.is_named()
-                || part.sources.iter().any(may_matter);
-            if !matters {
-                let text = format!(
-                    "a file that cannot be read, and has no workloads or routes: {}",
-                    error.cause
-                );
-                notes.push(Note {
-                    kind: NoteKind::Ignored,
-                    text,
-                    place: Some(error.place.clone()),
-                });
-            }
-            matters
-        });
+        drop_irrelevant_broken_files(&mut parts, &mut notes);
         Ok(Selection { parts, notes })
     }
 
-    /// A web server for static files would give the whole model the defaults of its proxy.
+    /// Drops the proxies that lead to no service. Otherwise an nginx that only serves static files
+    /// would give its defaults to the whole model.
     fn leave_out_idle_proxies(&mut self, found: &Found) {
         for system in [System::Envoy, System::Haproxy, System::Nginx] {
-            let is_own = |part: &Part| part.outline.system == Some(system);
-            let own = || self.parts.iter().filter(|part| is_own(part));
-            if own().any(|part| {
+            let is_of_system = |part: &Part| part.outline.system == Some(system);
+            let of_system = || self.parts.iter().filter(|part| is_of_system(part));
+            if of_system().any(|part| {
                 part.outline.has_routes || (part.at.is_named() && !found.traces.is_empty())
             }) {
                 continue;
             }
-            let sources = Vec::from_iter(own().flat_map(|part| part.sources.clone()));
+            let sources = Vec::from_iter(of_system().flat_map(|part| part.sources.clone()));
             let Ok(read) = settings::read(&sources) else { continue };
             if read.services.is_empty() && read.settings.is_empty() {
                 let heading = format!("files of {} that lead to no known service", system.name());
@@ -216,21 +205,41 @@ impl Selection {
                 self.notes.extend(Note::listing(NoteKind::Ignored, &heading, names));
                 self.notes
                     .extend(read.notes.into_iter().filter(|note| note.kind == NoteKind::Ignored));
-                self.parts.retain(|part| !is_own(part));
+                self.parts.retain(|part| !is_of_system(part));
             }
         }
     }
+}
+
+/// Replaces each unreadable file by a note, unless the user named it or it may affect the model.
+fn drop_irrelevant_broken_files(parts: &mut Vec<Part>, notes: &mut Vec<Note>) {
+    parts.retain(|part| {
+        let Some(error) = &part.error else { return true };
+        let matters = !part.is_file()
+            || !part.unknown_releases.is_empty()
+            || part.at.is_named()
+            || part.sources.iter().any(may_matter);
+        if !matters {
+            let text = format!(
+                "a file that cannot be read, and has no workloads or routes: {}",
+                error.cause
+            );
+            notes.push(Note { kind: NoteKind::Ignored, text, place: Some(error.place.clone()) });
+        }
+        matters
+    });
 }
 
 /// Clears the errors of files that can be read together with the others of their system.
 fn pardon_fragments(parts: &mut [Part]) {
     let broken = parts.iter().filter(|part| part.error.is_some() && part.is_file());
     for system in BTreeSet::from_iter(broken.filter_map(|part| part.outline.system)) {
-        let own =
+        let of_system =
             Vec::from_iter(parts.iter_mut().filter(|part| part.outline.system == Some(system)));
-        if settings::read(&Vec::from_iter(own.iter().flat_map(|part| part.sources.clone()))).is_ok()
+        if settings::read(&Vec::from_iter(of_system.iter().flat_map(|part| part.sources.clone())))
+            .is_ok()
         {
-            own.into_iter().for_each(|part| part.error = None);
+            of_system.into_iter().for_each(|part| part.error = None);
         }
     }
 }

@@ -201,9 +201,6 @@ impl ModelCheck {
     /// The services that differ by much more than one calm period does from another.
     fn far_services(&self) -> impl Iterator<Item = &Row> {
         let slack = TOLERANCE * self.end_to_end.measured.figures.p50.as_secs_f64();
-        let is_far = |[one, other]: [f64; 2], slack: f64| {
-            one.max(other) > FAR_FACTOR * one.min(other) && (one - other).abs() > slack
-        };
         self.services.iter().filter(move |row| {
             let sides = [row.measured.figures, row.simulated.figures];
             // The median alone jumps between two modes, and the mean follows one outlier.
@@ -219,6 +216,12 @@ impl ModelCheck {
     pub fn rows(&self) -> impl Iterator<Item = &Row> {
         std::iter::once(&self.end_to_end).chain(&self.services)
     }
+}
+
+/// Whether two figures differ both by more than [`FAR_FACTOR`] and by more than `slack`.
+fn is_far([measured, simulated]: [f64; 2], slack: f64) -> bool {
+    measured.max(simulated) > FAR_FACTOR * measured.min(simulated)
+        && (measured - simulated).abs() > slack
 }
 
 /// Simulates the scenario beside a system that was measured with this sampling ratio.
