@@ -34,10 +34,10 @@ pub(crate) fn plan(campaign: &Campaign, places: &[usize]) -> String {
     table.load_style(NOTHING).set_header(head);
     for place in places {
         let run = campaign.run(*place);
-        let cells = [run.id()[..ID_SHOWN].to_owned(), run.configuration.to_string()];
-        let settings = columns.cells(&campaign.configurations[run.configuration]);
+        let fields = [run.id()[..ID_SHOWN].to_owned(), run.configuration.to_string()];
+        let settings = columns.fields(&campaign.configurations[run.configuration]);
         table.add_row(
-            cells
+            fields
                 .into_iter()
                 .chain(settings)
                 .chain([run.replicate.to_string(), run.inputs.seed().0.to_string()]),
@@ -148,10 +148,10 @@ fn side_by_side(campaign: &Campaign, summary: &Summary) -> String {
     head.extend(campaign.objectives.iter().map(|objective| headed(objective)));
     head.extend(compares.then(|| format!("Δ {}", first.name)));
     // The scenario's SLOs are judged even if the campaign does not name them.
-    let own = objective(slos::SHARE_MET).filter(|share_met| {
+    let share_met = objective(slos::SHARE_MET).filter(|share_met| {
         summary.configurations.iter().any(|found| found.means[position(share_met)].is_some())
     });
-    head.extend(own.map(|_| "SLOs".to_owned()));
+    head.extend(share_met.map(|_| "SLOs".to_owned()));
     let width = head.len();
     table.load_style(NOTHING).set_header(head);
     for (rank, place) in summary.ranking.iter().enumerate() {
@@ -159,7 +159,7 @@ fn side_by_side(campaign: &Campaign, summary: &Summary) -> String {
         let found = &summary.configurations[*place];
         let best = rank == 0 && found.means[position(first)].is_some();
         let mut row = vec![if best { "*" } else { "" }.to_owned(), place.to_string()];
-        row.extend(columns.cells(configuration));
+        row.extend(columns.fields(configuration));
         row.extend(partial.then(|| format!("{}/{}", found.measured, campaign.replicates)));
         row.extend(
             campaign
@@ -168,7 +168,7 @@ fn side_by_side(campaign: &Campaign, summary: &Summary) -> String {
                 .map(|objective| mean(found.means[position(objective)], objective)),
         );
         row.extend(compares.then(|| difference(found.differences[position(first)], first)));
-        row.extend(own.map(|share_met| {
+        row.extend(share_met.map(|share_met| {
             found.means[position(share_met)].map_or_else(String::new, slo_verdict)
         }));
         table.add_row(row);
@@ -359,37 +359,38 @@ pub(crate) fn position(objective: &Definition) -> usize {
 /// The settings that distinguish configurations.
 struct Columns<'a> {
     scenario: bool,
-    case: bool,
+    /// Whether they differ in their variant, which a campaign file calls `case`.
+    variant: bool,
     paths: Vec<&'a str>,
 }
 
 impl<'a> Columns<'a> {
     fn new(campaign: &'a Campaign) -> Self {
         let first = &campaign.configurations[0];
-        // The settings of a case are represented by its name.
-        let implied_by_case = |path: &&str| {
+        // The settings of a variant are represented by its name.
+        let implied_by_variant = |path: &&str| {
             campaign.configurations.iter().all(|configuration| {
-                let same_case =
+                let same_variant =
                     campaign.configurations.iter().find(|other| other.case == configuration.case);
                 configuration.case.is_some()
-                    && same_case
+                    && same_variant
                         .is_some_and(|other| other.setting(path) == configuration.setting(path))
             })
         };
         Columns {
             scenario: campaign.configurations.iter().any(|other| other.scenario != first.scenario),
-            case: campaign.configurations.iter().any(|other| other.case != first.case),
+            variant: campaign.configurations.iter().any(|other| other.case != first.case),
             paths: campaign
                 .varying_paths()
                 .into_iter()
-                .filter(|path| !implied_by_case(path))
+                .filter(|path| !implied_by_variant(path))
                 .collect(),
         }
     }
 
     fn heads(&self) -> Vec<String> {
         let name = |path: &&str| path.split_once('.').map_or(*path, |(_, rest)| rest).to_owned();
-        let fixed = [("scenario", self.scenario), ("case", self.case)];
+        let fixed = [("scenario", self.scenario), ("case", self.variant)];
         fixed
             .into_iter()
             .filter(|(_, shown)| *shown)
@@ -398,15 +399,15 @@ impl<'a> Columns<'a> {
             .collect()
     }
 
-    fn cells(&self, configuration: &Configuration) -> Vec<String> {
+    fn fields(&self, configuration: &Configuration) -> Vec<String> {
         let setting = |path: &&str| {
             configuration.setting(path).map_or_else(|| "·".to_owned(), |setting| setting.shown())
         };
-        let mut cells = Vec::new();
-        cells.extend(self.scenario.then(|| configuration.scenario.clone()));
-        cells.extend(self.case.then(|| configuration.case.clone().unwrap_or_default()));
-        cells.extend(self.paths.iter().map(setting));
-        cells
+        let mut fields = Vec::new();
+        fields.extend(self.scenario.then(|| configuration.scenario.clone()));
+        fields.extend(self.variant.then(|| configuration.case.clone().unwrap_or_default()));
+        fields.extend(self.paths.iter().map(setting));
+        fields
     }
 }
 

@@ -17,8 +17,8 @@ pub(crate) fn render<'a>(check: &'a ModelCheck, rows: impl Iterator<Item = &'a R
     let mut table = Table::new();
     table.load_style(NOTHING).set_header(["", "rate (1/s)", "p50", "p95", "p99", "errors"]);
     for row in rows {
-        let cells = Figure::ALL.map(|figure| cell(row, figure));
-        table.add_row(std::iter::once(row.name.clone()).chain(cells));
+        let fields = Figure::ALL.map(|figure| figure_text(row, figure));
+        table.add_row(std::iter::once(row.name.clone()).chain(fields));
     }
     for column in table.column_iter_mut().skip(1) {
         column.set_cell_alignment(CellAlignment::Right);
@@ -53,7 +53,7 @@ pub(crate) fn render<'a>(check: &'a ModelCheck, rows: impl Iterator<Item = &'a R
     text
 }
 
-fn cell(row: &Row, figure: Figure) -> String {
+fn figure_text(row: &Row, figure: Figure) -> String {
     let shown = |value: Option<f64>| match (value, figure) {
         (None, _) => "–".to_owned(),
         (Some(rate), Figure::Rate) => three_digits(rate),

@@ -225,14 +225,14 @@ fn table(result: &[NamedSeries], other: Option<&NamedSeries>) -> String {
             values().reduce(f64::max),
             curve.trend(),
         ];
-        let mut cells = vec![Some(series.name.clone())];
-        cells.extend(figures.map(|value| value.map(four_digits)));
-        cells.push(curve.period().map(|period| period.to_string()));
-        cells.extend(other.map(|other| curve.correlation(&other.curve).map(four_digits)));
+        let mut fields = vec![Some(series.name.clone())];
+        fields.extend(figures.map(|value| value.map(four_digits)));
+        fields.push(curve.period().map(|period| period.to_string()));
+        fields.extend(other.map(|other| curve.correlation(&other.curve).map(four_digits)));
         table.add_row(
-            cells
+            fields
                 .into_iter()
-                .map(|cell| cell.unwrap_or_else(|| "–".to_owned()))
+                .map(|field| field.unwrap_or_else(|| "–".to_owned()))
                 .collect::<Vec<_>>(),
         );
     }

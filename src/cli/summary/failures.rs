@@ -93,13 +93,13 @@ fn write_reasons(text: &mut String, failures: &[&NamedReason], sent: u64, view: 
                 ["requests", "failed at", "reason", "setting to check"].into_iter().take(columns),
             );
             for row in shown {
-                let cells = [
+                let fields = [
                     grouped(row.count),
                     clipped(&row.service, 20),
                     reason(row),
                     or_dash(&row.parameter),
                 ];
-                table.add_row(cells.into_iter().take(columns));
+                table.add_row(fields.into_iter().take(columns));
             }
         }
         View::Details => {

@@ -50,14 +50,14 @@ const CENSORED: [&str; 4] =
     ["detection_p99", "recovery_p95", "service_recovery_p95", "client_outage_p95"];
 
 /// A label and its value; `None` if the run gave nothing to measure.
-type Cell = (&'static str, Option<String>);
+type Figure = (&'static str, Option<String>);
 
 /// Writes the main figures that the run could measure.
 pub(super) fn write_main(text: &mut String, scenario: &Scenario, outcome: &Outcome) {
-    let mut cells = objective_cells(&MAIN, scenario, outcome);
-    cells.retain(|(_, value)| value.is_some());
-    cells.extend(nonzero_cells(scenario, outcome));
-    write_cells(text, &cells);
+    let mut figures = objective_figures(&MAIN, scenario, outcome);
+    figures.retain(|(_, value)| value.is_some());
+    figures.extend(nonzero_figures(scenario, outcome));
+    write_figures(text, &figures);
 }
 
 /// Writes all figures, and the overhead of each component of the stack.
@@ -71,10 +71,10 @@ pub(super) fn write_all(text: &mut String, scenario: &Scenario, outcome: &Outcom
         loss_peak,
     } = Operation::of(scenario, outcome);
     let percent = |value| with_unit(value, Unit::Ratio);
-    let mut cells = objective_cells(&MAIN, scenario, outcome);
-    cells.extend(objective_cells(&DETAILS, scenario, outcome));
-    cells.extend(nonzero_cells(scenario, outcome));
-    cells.extend([
+    let mut figures = objective_figures(&MAIN, scenario, outcome);
+    figures.extend(objective_figures(&DETAILS, scenario, outcome));
+    figures.extend(nonzero_figures(scenario, outcome));
+    figures.extend([
         ("CPU utilization", utilization.map(percent)),
         ("peak CPU utilization", utilization_peak.map(percent)),
         ("faults per hour", faults_per_hour.map(three_digits)),
@@ -82,7 +82,7 @@ pub(super) fn write_all(text: &mut String, scenario: &Scenario, outcome: &Outcom
         ("time degraded", degraded_time.map(percent)),
         ("peak error rate", loss_peak.map(percent)),
     ]);
-    write_cells(text, &cells);
+    write_figures(text, &figures);
     text.push('\n');
     for (component, shares) in Component::ALL.iter().zip(outcome.findings.overhead.by_component) {
         let [cpu, traffic] =
@@ -103,12 +103,12 @@ pub(super) fn objective_text(value: f64, definition: &Definition, scenario: &Sce
     with_unit(value, definition.unit)
 }
 
-fn objective_cells(
+fn objective_figures(
     objectives: &[(&str, &'static str)],
     scenario: &Scenario,
     outcome: &Outcome,
-) -> Vec<Cell> {
-    let cell = |(name, label): &(&str, &'static str)| {
+) -> Vec<Figure> {
+    let figure = |(name, label): &(&str, &'static str)| {
         let objective =
             outcome.objectives.iter().find(|objective| objective.definition.name == *name)?;
         Some((
@@ -116,10 +116,10 @@ fn objective_cells(
             objective.value.map(|value| objective_text(value, objective.definition, scenario)),
         ))
     };
-    objectives.iter().filter_map(cell).collect()
+    objectives.iter().filter_map(figure).collect()
 }
 
-fn nonzero_cells(scenario: &Scenario, outcome: &Outcome) -> Vec<Cell> {
+fn nonzero_figures(scenario: &Scenario, outcome: &Outcome) -> Vec<Figure> {
     let is_nonzero =
         |(name, _): &(&str, &str)| outcome.objective(name).is_some_and(|value| value != 0.0);
     let mut shown: Vec<_> = UNLESS_ZERO.into_iter().filter(is_nonzero).collect();
@@ -127,11 +127,11 @@ fn nonzero_cells(scenario: &Scenario, outcome: &Outcome) -> Vec<Cell> {
     if outcome.objective("duplicate_writes").is_some() {
         shown.push(("duplicate_writes", "writes executed twice"));
     }
-    objective_cells(&shown, scenario, outcome)
+    objective_figures(&shown, scenario, outcome)
 }
 
-fn write_cells(text: &mut String, cells: &[Cell]) {
-    for row in cells.chunks(2) {
+fn write_figures(text: &mut String, figures: &[Figure]) {
+    for row in figures.chunks(2) {
         let mut line = String::new();
         for (label, value) in row {
             let _ = write!(line, "{label:>22}  {:<18}", value.as_deref().unwrap_or("–"));

@@ -122,7 +122,7 @@ fn detailed_row(incident: &Incident) -> [String; 9] {
     ]
 }
 
-/// The cell of a fault without a time to detect. A fault that had no effect left nothing to detect.
+/// The text for a fault without a time to detect. A fault that had no effect left nothing to detect.
 fn not_timed(incident: &Incident) -> String {
     if incident.shown.is_some() && incident.detected.is_none() {
         "not detected".to_owned()

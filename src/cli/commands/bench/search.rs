@@ -117,16 +117,16 @@ fn table(rows: &[Row]) -> Table {
     let mut table = Table::new();
     table.load_style(NOTHING).set_header(header);
     for of_problem in rows.chunk_by(|first, second| first.problem == second.problem) {
-        let mut cells = vec![of_problem[0].problem.to_owned()];
+        let mut fields = vec![of_problem[0].problem.to_owned()];
         let mut losses = Vec::new();
         for trials in &budgets {
             let runs = of_problem.iter().filter(|row| row.trials == *trials);
             losses = runs.map(|row| row.judgement.loss).collect();
-            cells.push(format!("{:.2}", losses.iter().sum::<f64>() / losses.len() as f64));
+            fields.push(format!("{:.2}", losses.iter().sum::<f64>() / losses.len() as f64));
         }
         losses.sort_by(f64::total_cmp);
-        cells.push(format!("{:.2} to {:.2}", losses[0], losses[losses.len() - 1]));
-        table.add_row(cells);
+        fields.push(format!("{:.2} to {:.2}", losses[0], losses[losses.len() - 1]));
+        table.add_row(fields);
     }
     table
 }

@@ -193,12 +193,21 @@ fn size(plan: &SearchPlan) -> String {
 
 /// Lines with the first column on the left and the others on the right.
 pub(super) fn table(rows: &[Vec<String>]) -> String {
-    let width = |at: usize| rows.iter().map(|row| row[at].chars().count()).max().unwrap_or(0);
-    let cell = |(at, text): (usize, &String)| match at {
-        0 => format!("  {text:0$}", width(at)),
-        _ => format!("  {text:>0$}", width(at).max(10)),
-    };
-    rows.iter().map(|row| row.iter().enumerate().map(cell).collect::<String>() + "\n").collect()
+    const FIGURE_WIDTH_MIN: usize = 10;
+    let mut text = String::new();
+    for row in rows {
+        for (column, field) in row.iter().enumerate() {
+            let width = rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+            if column == 0 {
+                let _ = write!(text, "  {field:width$}");
+            } else {
+                let width = width.max(FIGURE_WIDTH_MIN);
+                let _ = write!(text, "  {field:>width$}");
+            }
+        }
+        text.push('\n');
+    }
+    text
 }
 
 /// The result for the terminal: warnings, headline, changes, figures.
@@ -211,16 +220,38 @@ pub(super) fn summary(answer: &SearchResult) -> String {
         let _ = writeln!(text, "{}", paint(Style::Strong, &headline));
     }
     let _ = writeln!(text, "{}", answer.conclusion());
-    answer.next_steps.iter().for_each(|step| text += &output::wrapped("-", step));
+    for step in &answer.next_steps {
+        text += &output::wrapped("-", step);
+    }
     if answer.changes.is_empty() {
         return text + &further_advice(answer) + &output::notes(&answer.notes());
     }
+    text += &list_of_changes(answer);
+    text += &further_advice(answer);
+    let header = ["", "your settings", "optimized"].map(str::to_owned);
+    let rows: Vec<Row> = [vec![header], answer.figures(), answer.other_conditions()].concat();
+    let _ = write!(text, "\n{}", table(&Vec::from_iter(rows.into_iter().map(Vec::from))));
+    let front = answer.front_table();
+    if !front.is_empty() {
+        let _ = write!(text, "\nPareto front, on validation seeds:\n{}", table(&front));
+    }
+    if let Some(stress) = &answer.stress {
+        text += &format!("\n{}", output::wrapped("", &stress.sentence()));
+        for faults in &stress.cases {
+            text += &output::wrapped(" ", &faults.sentence());
+        }
+    }
+    text + &output::notes(&answer.notes())
+}
+
+/// Each change with its share of the gain, its form in the real system, and its evidence.
+fn list_of_changes(answer: &SearchResult) -> String {
     let heading = match (answer.is_confirmed(), answer.changes.len()) {
         (true, 1) => "Make this change (share of the gain):".to_owned(),
         (true, count) => format!("Make these {count} changes (share of the gain):"),
         (false, _) => "The best candidate, which is not recommended:".to_owned(),
     };
-    let _ = writeln!(text, "\n{heading}");
+    let mut text = format!("\n{heading}\n");
     // Changes that gain nothing have no shares.
     let share = |change: &Change| {
         if answer.is_confirmed() { format!("{}  ", change.share_text()) } else { String::new() }
@@ -235,19 +266,7 @@ pub(super) fn summary(answer: &SearchResult) -> String {
             text += &output::wrapped(&" ".repeat(width + 1), sentence);
         }
     }
-    text += &further_advice(answer);
-    let header = ["", "your settings", "optimized"].map(str::to_owned);
-    let rows: Vec<Row> = [vec![header], answer.figures(), answer.other_conditions()].concat();
-    let _ = write!(text, "\n{}", table(&Vec::from_iter(rows.into_iter().map(Vec::from))));
-    let front = answer.front_table();
-    if !front.is_empty() {
-        let _ = write!(text, "\nPareto front, on validation seeds:\n{}", table(&front));
-    }
-    if let Some(stress) = &answer.stress {
-        text += &format!("\n{}", output::wrapped("", &stress.sentence()));
-        stress.cases.iter().for_each(|case| text += &output::wrapped(" ", &case.sentence()));
-    }
-    text + &output::notes(&answer.notes())
+    text
 }
 
 /// The values to measure and the weak points.
@@ -256,7 +275,9 @@ fn further_advice(answer: &SearchResult) -> String {
     let mut text = String::new();
     for (heading, sentences) in answer.further_advice() {
         let _ = writeln!(text, "\n{heading}:");
-        sentences.iter().take(SHOWN).for_each(|sentence| text += &output::wrapped("-", sentence));
+        for sentence in sentences.iter().take(SHOWN) {
+            text += &output::wrapped("-", sentence);
+        }
         if sentences.len() > SHOWN {
             let _ = writeln!(text, "  … and {} more in the report", sentences.len() - SHOWN);
         }
@@ -288,8 +309,11 @@ fn useful_next(
     let worst = answer.confirmation.family.as_ref().and_then(|family| family.harmed.first());
     let replay = worst.map(|case| format!("{command} --seed {}  # the worst case", case.seed));
     // The folder of a search does not know the file of its scenario.
-    let mut commands =
-        Vec::from_iter([command].into_iter().chain(replay).filter(|_| scenario.is_some()));
+    let mut commands = Vec::new();
+    if scenario.is_some() {
+        commands.push(command);
+        commands.extend(replay);
+    }
     if answer.stress.as_ref().is_some_and(|stress| stress.worst().is_some()) {
         let worst = quoted(answer.folder.join(WORST_FAULTS));
         let result = quoted(&answer.folder);

@@ -248,7 +248,7 @@ fn rank_presets(arguments: &Arguments, scenario: &Path) -> Result<(), Failure> {
             ));
         }
     }
-    let cells = {
+    let results = {
         let bar = CampaignBar::new("presets", simulated, trials, arguments.quiet).until(time_limit);
         let watch = |step: Step| {
             match step {
@@ -265,7 +265,7 @@ fn rank_presets(arguments: &Arguments, scenario: &Path) -> Result<(), Failure> {
             .remove(0)
     };
     interrupt::finish();
-    let (finished, measured) = met_by_all(&cells);
+    let (finished, measured) = met_by_all(&results);
     if finished.is_empty() {
         return Err(time_limit
             .failure(": no seed has been run with every preset yet; --only takes fewer presets"));

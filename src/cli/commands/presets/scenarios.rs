@@ -80,7 +80,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             "{scenarios} scenarios × {presets} stacks × {seeds} seeds: {runs} runs"
         ));
     }
-    let cells = {
+    let results = {
         let bar = CampaignBar::new("presets", simulated, runs, arguments.quiet).until(time_limit);
         let watch = |step: Step| {
             match step {
@@ -101,9 +101,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         .map_err(Failure::Failed)?
     };
     interrupt::finish();
-    let ended = cells.iter().flatten().flatten().filter(|cell| cell.is_some()).count();
+    let ended = results.iter().flatten().flatten().filter(|trial| trial.is_some()).count();
     let found: Vec<ScenarioRanking> =
-        cells.iter().map(|cells| read(&presets, &own, &seeds, cells)).collect();
+        results.iter().map(|of_scenario| read(&presets, &own, &seeds, of_scenario)).collect();
     if found.iter().all(|scenario| scenario.seeds.is_empty()) {
         return Err(time_limit.failure(&format!(
             " after {ended} of {runs} runs: no seed has been run with every stack yet; --only \
@@ -206,21 +206,29 @@ fn digits_beside(share: f64) -> usize {
 
 /// The success rate with its interval and its worst seed, and the share of fallback responses if
 /// there are any.
-fn markdown_cell(error_rate: Estimate, worst: f64, fallbacks: Option<Estimate>) -> String {
-    let mut cell = percent(1.0 - error_rate.mean);
+fn markdown_field(error_rate: Estimate, worst: f64, fallbacks: Option<Estimate>) -> String {
+    let mut text = percent(1.0 - error_rate.mean);
     if let Some((low, high)) = error_rate.interval().filter(|(low, high)| low < high) {
-        let _ = write!(cell, " ± {:.*}", digits_beside(error_rate.mean), 50.0 * (high - low));
+        let _ = write!(text, " ± {:.*}", digits_beside(error_rate.mean), 50.0 * (high - low));
     }
-    let _ = write!(cell, " ({})", percent(1.0 - worst));
+    let _ = write!(text, " ({})", percent(1.0 - worst));
     if let Some(fallbacks) = fallbacks.filter(|share| share.mean > 0.0) {
         let _ = write!(
-            cell,
+            text,
             ", {:.*} by fallback",
             digits_beside(fallbacks.mean),
             100.0 * fallbacks.mean
         );
     }
-    cell
+    text
+}
+
+/// The mean error rates of one stack: in its worst scenario, and over all scenarios.
+struct ErrorRates<'a> {
+    stack: &'a str,
+    worst_scenario: &'a str,
+    worst: f64,
+    mean: f64,
 }
 
 impl Matrix {
@@ -230,24 +238,20 @@ impl Matrix {
 
     /// How many runs failed, and the first.
     fn failures(&self) -> (usize, String) {
-        let all = self.scenarios.iter().zip(&self.found).flat_map(|((_, scenario), found)| {
-            let of = move |one: &StackResult| {
-                one.failures
-                    .iter()
-                    .map(move |(seed, reason)| (one.preset, *seed, reason.clone()))
-                    .collect::<Vec<_>>()
-            };
-            found
-                .stacks
-                .iter()
-                .flat_map(of)
-                .map(move |(preset, seed, reason)| (scenario, preset, seed, reason))
-        });
-        let all: Vec<_> = all.collect();
-        let first = all.first().map_or_else(String::new, |(scenario, preset, seed, reason)| {
-            format!("{} in {scenario} on seed {}: {reason}", self.name(*preset), seed.0)
-        });
-        (all.len(), first)
+        let mut count = 0;
+        let mut first = String::new();
+        for ((_, scenario), found) in self.scenarios.iter().zip(&self.found) {
+            for stack in &found.stacks {
+                if count == 0
+                    && let Some((seed, reason)) = stack.failures.first()
+                {
+                    let name = self.name(stack.preset);
+                    first = format!("{name} in {scenario} on seed {}: {reason}", seed.0);
+                }
+                count += stack.failures.len();
+            }
+        }
+        (count, first)
     }
 
     fn size(&self) -> String {
@@ -323,30 +327,27 @@ impl Matrix {
         aligned(table, 2..7)
     }
 
-    /// Mean error rate of each stack in its worst scenario, and over all.
-    fn overall(&self) -> String {
-        let mut rows: Vec<(usize, f64, &str, f64)> = Vec::new();
-        for place in 0..self.presets.len() {
-            let error_rate =
-                self.scenarios.iter().zip(&self.found).filter_map(|((_, scenario), found)| {
-                    let one = found.stacks.iter().find(|one| one.preset == place)?;
-                    Some((one.lost?.mean, scenario.as_str()))
-                });
-            let error_rate: Vec<(f64, &str)> = error_rate.collect();
-            let Some((worst, scenario)) =
-                error_rate.iter().copied().max_by(|one, other| one.0.total_cmp(&other.0))
-            else {
-                continue;
-            };
-            rows.push((
-                place,
-                worst,
-                scenario,
-                error_rate.iter().map(|(error_rate, _)| error_rate).sum::<f64>()
-                    / error_rate.len() as f64,
-            ));
+    /// `None` if the stack at this place has no result in any scenario.
+    fn error_rates(&self, place: usize) -> Option<ErrorRates<'_>> {
+        let mut rates = Vec::new();
+        for ((_, scenario), found) in self.scenarios.iter().zip(&self.found) {
+            if let Some(stack) = found.stacks.iter().find(|stack| stack.preset == place)
+                && let Some(error_rate) = stack.lost
+            {
+                rates.push((error_rate.mean, scenario.as_str()));
+            }
         }
-        rows.sort_by(|one, other| one.1.total_cmp(&other.1));
+        let &(worst, worst_scenario) =
+            rates.iter().max_by(|(rate, _), (other, _)| rate.total_cmp(other))?;
+        let mean = rates.iter().map(|(rate, _)| rate).sum::<f64>() / rates.len() as f64;
+        Some(ErrorRates { stack: self.name(place), worst_scenario, worst, mean })
+    }
+
+    /// The success rate of each stack in its worst scenario, and over all.
+    fn overall(&self) -> String {
+        let mut rows =
+            Vec::from_iter((0..self.presets.len()).filter_map(|place| self.error_rates(place)));
+        rows.sort_by(|row, other| row.worst.total_cmp(&other.worst));
         let mut table = Table::new();
         table.load_style(NOTHING).set_header([
             "stack",
@@ -354,9 +355,14 @@ impl Matrix {
             "success rate there",
             "mean success rate",
         ]);
-        for (place, worst, scenario, all) in rows {
-            let of = |error_rate: f64| format!("{} %", percent(1.0 - error_rate));
-            table.add_row([self.name(place).to_owned(), scenario.to_owned(), of(worst), of(all)]);
+        for row in rows {
+            let success = |error_rate: f64| format!("{} %", percent(1.0 - error_rate));
+            table.add_row([
+                row.stack.to_owned(),
+                row.worst_scenario.to_owned(),
+                success(row.worst),
+                success(row.mean),
+            ]);
         }
         aligned(table, 2..4)
     }
@@ -380,28 +386,31 @@ impl Matrix {
                 let Some(stack) = found.stacks.iter().find(|stack| stack.preset == place) else {
                     continue;
                 };
-                let shown = |rule: Option<Rule>| {
-                    rule.map_or_else(
-                        || "–".to_owned(),
-                        |rule| {
-                            let against = if self.name(rule.against) == OFF {
-                                String::new()
-                            } else {
-                                format!("  {}", self.name(rule.against))
-                            };
-                            painted(rule) + &against
-                        },
-                    )
-                };
                 table.add_row([
                     scenario.clone(),
                     self.name(place).to_owned(),
-                    shown(stack.half),
-                    shown(stack.best),
+                    self.rule_for_terminal(stack.half),
+                    self.rule_for_terminal(stack.best),
                 ]);
             }
         }
         table.trim_fmt()
+    }
+
+    fn rule_for_terminal(&self, rule: Option<Rule>) -> String {
+        let Some(rule) = rule else { return "–".to_owned() };
+        match self.name(rule.against) {
+            OFF => painted(rule),
+            rival => format!("{}  {rival}", painted(rule)),
+        }
+    }
+
+    fn rule_for_markdown(&self, rule: Option<Rule>) -> String {
+        let Some(rule) = rule else { return "–".to_owned() };
+        match self.name(rule.against) {
+            OFF => rule_text(rule),
+            rival => format!("{} ({})", rule_text(rule), plain(rival)),
+        }
     }
 
     /// One row per scenario, one column per stack, for a page of docs.
@@ -430,28 +439,20 @@ impl Matrix {
                         let _ = write!(
                             text,
                             " {} |",
-                            markdown_cell(error_rate, worst, stack.fallbacks)
+                            markdown_field(error_rate, worst, stack.fallbacks)
                         );
                     }
                     None => text.push_str(" – |"),
                 }
             }
             for place in self.checked_stacks() {
-                let shown = |rule: Option<Rule>| {
-                    rule.map_or_else(
-                        || "–".to_owned(),
-                        |rule| {
-                            let against = if self.name(rule.against) == OFF {
-                                String::new()
-                            } else {
-                                format!(" ({})", plain(self.name(rule.against)))
-                            };
-                            rule_text(rule) + &against
-                        },
-                    )
-                };
                 let stack = by_place[&place];
-                let _ = write!(text, " {} | {} |", shown(stack.half), shown(stack.best));
+                let _ = write!(
+                    text,
+                    " {} | {} |",
+                    self.rule_for_markdown(stack.half),
+                    self.rule_for_markdown(stack.best)
+                );
             }
             text.push('\n');
         }
