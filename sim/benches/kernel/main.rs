@@ -36,8 +36,8 @@ fn main() {
     );
     for (pending, goal) in [(100, 1.3), (10_000, 0.8), (1_000_000, 0.3)] {
         if wanted("hold") {
-            let (mut raw, mut ours) =
-                (raw::Hold::<Exponential>::new(pending), ours::hold::<true>(pending));
+            let mut raw = raw::Hold::<Exponential>::new(pending);
+            let mut ours = ours::hold::<true>(pending);
             let row = compare(
                 events_for(pending),
                 &mut [&mut |n| raw.run(n), &mut |n| ours::advance(&mut ours, n)],
@@ -53,7 +53,8 @@ fn main() {
     }
     for (processes, goal) in [(2, 1.5), (1_000, 1.0)] {
         if wanted("messages") {
-            let (mut raw, mut ours) = (raw::Messages::new(processes), ours::messages(processes));
+            let mut raw = raw::Messages::new(processes);
+            let mut ours = ours::messages(processes);
             let row = compare(
                 1_000_000,
                 &mut [&mut |n| raw.run(n), &mut |n| ours::advance(&mut ours, n)],
@@ -62,14 +63,16 @@ fn main() {
         }
     }
     if wanted("mm1") {
-        let (mut raw, mut ours) = (raw::Station::new(), ours::station());
+        let mut raw = raw::Station::new();
+        let mut ours = ours::station();
         let row =
             compare(1_000_000, &mut [&mut |n| raw.run(n), &mut |n| ours::advance(&mut ours, n)]);
         print("mm1, half a million customers", &row, 1.5);
     }
     for (timers, goal) in [(100, 1.0), (10_000, 0.5), (200_000, 0.5)] {
         if wanted("resets") {
-            let (mut raw, mut ours) = (raw::Resets::new(timers), ours::resets(timers));
+            let mut raw = raw::Resets::new(timers);
+            let mut ours = ours::resets(timers);
             let row = compare(
                 1_000_000,
                 &mut [&mut |n| raw.run(n), &mut |n| ours::run_resets(&mut ours, n)],
@@ -79,7 +82,8 @@ fn main() {
     }
     for pending in [100, 10_000] {
         if wanted("hash") {
-            let (mut off, mut on) = (ours::hold::<false>(pending), ours::hold::<true>(pending));
+            let mut off = ours::hold::<false>(pending);
+            let mut on = ours::hold::<true>(pending);
             let row = compare(
                 1_000_000,
                 &mut [&mut |n| ours::advance(&mut off, n), &mut |n| ours::advance(&mut on, n)],
@@ -110,7 +114,8 @@ fn events_for(pending: u32) -> u64 {
 }
 
 fn print(name: &str, row: &Comparison, goal: f64) {
-    let (raw, ours) = (row.nanos[0], row.nanos[1]);
+    let raw = row.nanos[0];
+    let ours = row.nanos[1];
     let range =
         format!("{:.2} ({:.2} to {:.2})", row.ratio(1), row.ratio_least(1), row.ratio_greatest(1));
     println!("{name:<34} {raw:>9.1} {ours:>9.1}   {range:<24} <= {goal}");

@@ -199,7 +199,8 @@ pub struct CallMachine<Note = ()> {
 impl<Note: Copy + Default> CallMachine<Note> {
     /// A call before its first [`CallMachine::ask`].
     pub fn new(spec: CallSpec) -> Self {
-        let (phase, under_way) = (Phase::Routing(None), [None; PARALLEL_MAX]);
+        let phase = Phase::Routing(None);
+        let under_way = [None; PARALLEL_MAX];
         CallMachine {
             spec,
             phase,
@@ -374,7 +375,9 @@ impl<Note: Copy + Default> CallMachine<Note> {
 
     /// The replica and the ordinal of each attempt that is under way.
     pub fn destinations(&self) -> [Option<(AgentId, u32)>; PARALLEL_MAX] {
-        self.under_way.each_ref().map(|place| place.as_ref().map(|one| (one.agent, one.ordinal)))
+        self.under_way
+            .each_ref()
+            .map(|place| place.as_ref().map(|attempt| (attempt.agent, attempt.ordinal)))
     }
 
     /// The driver's data of an attempt that is under way.

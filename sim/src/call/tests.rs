@@ -114,7 +114,8 @@ fn the_first_good_response_ends_a_hedged_call_and_a_failure_does_not() {
     let mut call = asked(plain());
     assert_eq!(hedge(&mut call, 0), None, "nothing is under way yet");
     route(&mut call, 0);
-    let (second, third) = (hedge(&mut call, 20).unwrap(), hedge(&mut call, 40).unwrap());
+    let second = hedge(&mut call, 20).unwrap();
+    let third = hedge(&mut call, 40).unwrap();
     assert!(second.is_hedge() && !second.is_retry() && hedge(&mut call, 50).is_none());
     assert!(!end(&mut call, 0, CallOutcome::Error, 60).unwrap().last);
     assert_eq!(call.timer(), Some(at(120)));

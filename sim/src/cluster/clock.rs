@@ -343,7 +343,8 @@ mod tests {
             changes in prop::collection::vec((0u64..1 << 40, drift(), any::<bool>()), 0..30),
         ) {
             let mut clock = Clock::new(0, start);
-            let (mut now, mut last) = (0, Instant::ZERO);
+            let mut now = 0;
+            let mut last = Instant::ZERO;
             for (gap, drift, forward) in changes {
                 now += gap;
                 let before = clock.monotonic(at(now));

@@ -104,7 +104,8 @@ mod tests {
     proptest::proptest! {
         #[test]
         fn work_is_done_at_the_first_nanosecond_that_suffices(speed in 1e-6f64..1e3, work in 1u64..1 << 62) {
-            let (rate, work) = (Rate::new(speed), Work::of(Duration::from_nanos(work)));
+            let rate = Rate::new(speed);
+            let work = Work::of(Duration::from_nanos(work));
             let nanos = rate.nanos(work);
             if nanos < u64::MAX {
                 proptest::prop_assert!(rate.work(nanos) >= work);

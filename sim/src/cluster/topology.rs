@@ -166,7 +166,8 @@ impl Topology {
         if from == to {
             return Distance::Host;
         }
-        let (from, to) = (self.place(from), self.place(to));
+        let from = self.place(from);
+        let to = self.place(to);
         if from.region != to.region {
             Distance::Wan
         } else if from.zone != to.zone {

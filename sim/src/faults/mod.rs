@@ -159,7 +159,8 @@ impl Schedule {
 
     /// The surges and herds that affect a load, for its arrival process.
     pub fn surges_and_herds(&self, load: usize) -> (Vec<Surge>, Vec<Herd>) {
-        let (mut surges, mut herds) = (Vec::new(), Vec::new());
+        let mut surges = Vec::new();
+        let mut herds = Vec::new();
         for fault in self.faults.iter().filter(|fault| fault.victims == Victims::Load(load)) {
             match fault.kind {
                 FaultKind::Surge { factor } => {

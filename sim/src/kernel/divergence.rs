@@ -20,7 +20,8 @@ pub struct Divergence {
 ///
 /// The hashes roll on, so that after the first difference all differ: a bisection finds it.
 pub fn first_divergence(left: &[u64], right: &[u64]) -> Option<usize> {
-    let (mut equal, mut differ) = (0, left.len().min(right.len()));
+    let mut equal = 0;
+    let mut differ = left.len().min(right.len());
     let end = differ;
     while equal < differ {
         let middle = equal + (differ - equal) / 2;
@@ -53,7 +54,8 @@ pub fn first_divergent_event<L: Model, R: Model>(
     skip_to(&mut left, start, limits)?;
     skip_to(&mut right, start, limits)?;
     loop {
-        let (left, right) = (step_within(&mut left, limits), step_within(&mut right, limits));
+        let left = step_within(&mut left, limits);
+        let right = step_within(&mut right, limits);
         match (left, right) {
             (None, None) => return Ok(None),
             (left, right) if left == right => {}

@@ -15,7 +15,8 @@ use super::links::Link;
 /// Steps the link's chain where there is one, and says whether the message is lost. Takes two
 /// words, whatever the model.
 pub(super) fn loses<'a>(loss: &Loss, link: impl FnOnce() -> &'a mut Link, draw: &mut Draw) -> bool {
-    let (lost, step) = (draw.next_u64(), draw.next_u64());
+    let lost = draw.next_u64();
+    let step = draw.next_u64();
     match loss {
         Loss::Bernoulli(share) => share.happens(lost),
         Loss::GilbertElliott { enter, leave, good, bad } => {

@@ -61,7 +61,8 @@ impl Cut {
         match self {
             Cut::Sides(sides) => {
                 let side = |node: NodeId| sides.get(node.index()).copied().unwrap_or(NO_SIDE);
-                let (from, to) = (side(from), side(to));
+                let from = side(from);
+                let to = side(to);
                 from != to && from != NO_SIDE && to != NO_SIDE
             }
             Cut::Links(links) => links.contains(from, to),
@@ -118,7 +119,8 @@ pub(super) struct Ring {
 impl Ring {
     fn new(hosts: usize) -> Self {
         let majority = hosts / 2 + 1;
-        let (reach, opposite) = ((majority - 1) / 2, hosts / 2);
+        let reach = (majority - 1) / 2;
+        let opposite = hosts / 2;
         let mut joins = vec![false; hosts];
         if majority.is_multiple_of(2) {
             let mut complete = vec![false; hosts];
@@ -135,11 +137,13 @@ impl Ring {
 
     fn sees(&self, from: NodeId, to: NodeId) -> bool {
         let hosts = self.joins.len();
-        let (from, to) = (from.index(), to.index());
+        let from = from.index();
+        let to = to.index();
         if from >= hosts || to >= hosts {
             return true;
         }
-        let (ahead, behind) = ((to + hosts - from) % hosts, (from + hosts - to) % hosts);
+        let ahead = (to + hosts - from) % hosts;
+        let behind = (from + hosts - to) % hosts;
         ahead.min(behind) <= self.reach
             || (ahead == self.opposite && self.joins[from])
             || (behind == self.opposite && self.joins[to])

@@ -142,7 +142,9 @@ fn path_features_occur_in_their_shares() {
         corrupt: ratio(0.05),
         ..path(constant(10))
     });
-    let (mut again, mut late, mut damaged) = (0, 0, 0);
+    let mut again = 0;
+    let mut late = 0;
+    let mut damaged = 0;
     for _ in 0..100_000 {
         let Fate::Deliver { at, again: copy, corrupt } =
             network.send(&streams(), Instant::ZERO, envelope(0, 1), None)
@@ -372,7 +374,8 @@ fn a_seed_gives_the_same_fates_for_ever() {
     });
     let mut digest = 0xcbf2_9ce4_8422_2325_u64;
     for number in 0..20_000u64 {
-        let (from, to) = (number % 12, number / 12 % 12);
+        let from = number % 12;
+        let to = number / 12 % 12;
         let words = match network.send(
             &streams(),
             at(number * 10_000),
@@ -447,7 +450,8 @@ fn step() -> impl Strategy<Value = Step> {
 const KINDS: usize = 13;
 
 fn begin(network: &mut Network, onset: Onset, kind: usize, (one, other): (u32, u32)) {
-    let (one, other) = (NodeId(one), NodeId(other));
+    let one = NodeId(one);
+    let other = NodeId(other);
     let links = LinkSet::touching(&[one, other], 12);
     let half = (0..6).map(NodeId).collect::<Vec<_>>();
     let rest = (6..12).map(NodeId).collect::<Vec<_>>();
@@ -474,7 +478,8 @@ fn begin(network: &mut Network, onset: Onset, kind: usize, (one, other): (u32, u
         10 => network.partition(onset, &PartitionShape::MajoritiesRing),
         11 => network.partition(onset, &PartitionShape::Bridge(one)),
         _ => {
-            let (on, off) = (Duration::from_nanos(MILLI), Duration::from_nanos(2 * MILLI));
+            let on = Duration::from_nanos(MILLI);
+            let off = Duration::from_nanos(2 * MILLI);
             network.partition(onset, &PartitionShape::Flapping { shape: isolate(), on, off });
         }
     }

@@ -100,7 +100,10 @@ impl Controller {
     /// The number of replicas that would meet the target; `None` without any measurement.
     fn needed(&self, replicas: &[Usage]) -> Option<u32> {
         let Autoscaler { cpu_request, cpu_target, .. } = self.settings;
-        let (mut used, mut measured, mut unready, mut missing) = (0.0, 0_u32, 0_u32, 0_u32);
+        let mut used = 0.0;
+        let mut measured = 0_u32;
+        let mut unready = 0_u32;
+        let mut missing = 0_u32;
         for replica in replicas {
             match replica {
                 Usage::Cores(cores) => (used, measured) = (used + cores, measured + 1),
@@ -111,7 +114,8 @@ impl Controller {
         if measured == 0 {
             return None;
         }
-        let (current, target) = (replicas.len() as u32, cpu_request * cpu_target);
+        let current = replicas.len() as u32;
+        let target = cpu_request * cpu_target;
         let is_up = used > target * f64::from(measured);
         // What is not known counts against a change: as idle on the way up, and as busy on the way
         // down.
@@ -166,7 +170,8 @@ mod tests {
 
     #[test]
     fn replicas_double_or_grow_by_four_in_fifteen_seconds_up_to_the_maximum() {
-        let (mut controller, mut count) = (Controller::new(SETTINGS, 1), 1);
+        let mut controller = Controller::new(SETTINGS, 1);
+        let mut count = 1;
         let counts = [5, 10, 20, 35, 50].map(|seconds| {
             count = controller.decide(&vec![Cores(9.0); count], at(seconds)) as usize;
             count

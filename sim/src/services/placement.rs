@@ -79,8 +79,8 @@ impl Placement {
         }
         for (index, service) in scenario.services.iter().enumerate() {
             if service.replicas > service.stated_replicas() {
-                let (id, replicas) =
-                    (ServiceId::from_index(index), service.stated_replicas()..service.replicas);
+                let id = ServiceId::from_index(index);
+                let replicas = service.stated_replicas()..service.replicas;
                 for place in placement.further(id, service, replicas, &round, &stated_on) {
                     placement.add(place);
                 }
@@ -88,8 +88,8 @@ impl Placement {
         }
         for (index, service) in scenario.services.iter().enumerate() {
             if service.autoscaler.is_some() {
-                let (id, replicas) =
-                    (ServiceId::from_index(index), service.replicas..service.most_replicas());
+                let id = ServiceId::from_index(index);
+                let replicas = service.replicas..service.most_replicas();
                 for place in placement.further(id, service, replicas, &round, &stated_on) {
                     placement.spares[index].push(AgentId::from_index(placement.agents.len()));
                     placement.agents.push(place);

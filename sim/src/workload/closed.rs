@@ -59,7 +59,8 @@ mod tests {
 
     #[test]
     fn thinking_times_follow_their_distribution_and_depend_on_client_and_request() {
-        let (load, streams) = (closed(), Streams::new(Seed(1)));
+        let load = closed();
+        let streams = Streams::new(Seed(1));
         let times: Vec<_> = (0..100)
             .flat_map(|client| (0..100).map(move |k| (client, k)))
             .map(|(client, k)| think(&load, 0, client, k, &streams))
@@ -87,7 +88,8 @@ mod tests {
 
     #[test]
     fn the_clients_of_two_loads_think_apart() {
-        let (load, streams) = (closed(), Streams::new(Seed(1)));
+        let load = closed();
+        let streams = Streams::new(Seed(1));
         assert_ne!(think(&load, 0, 3, 5, &streams), think(&load, 1, 3, 5, &streams));
     }
 }

@@ -108,7 +108,10 @@ fn modulated_arrivals_have_the_mean_and_dispersion_of_their_phases() {
     // On-off with leaving rates a = 1/2 and b = 1/6, on-rate r: the index of dispersion over a
     // window of t is 1 + 2 r a / (a + b)^2 (1 - (1 - exp(-(a + b) t)) / ((a + b) t)) (Heffes and
     // Lucantoni 1986, for one silent phase).
-    let (a, b, r, t) = (0.5, 1.0 / 6.0, 50.0, 100.0);
+    let a = 0.5;
+    let b = 1.0 / 6.0;
+    let r = 50.0;
+    let t = 100.0;
     let theory = 1.0 + 2.0 * r * a / ((a + b) * (a + b)) * (1.0 - 1.0 / ((a + b) * t));
     assert!((dispersion / theory - 1.0).abs() < 0.12, "{dispersion} against {theory}");
 }
@@ -207,7 +210,8 @@ fn a_surge_multiplies_the_arrivals_in_its_window_and_no_others() {
             [(0.0, 500.0), (500.0, 1_000.0), (1_000.0, 1_500.0)]
                 .map(|(from, to)| between(&times, from, to))
         };
-        let (calm, surged) = (counts(&[]), counts(&surge));
+        let calm = counts(&[]);
+        let surged = counts(&surge);
         assert_eq!(surged[0], calm[0], "{load:?}");
         assert!((surged[1] / calm[1] / 2.5 - 1.0).abs() < 0.01, "{load:?}: {calm:?} {surged:?}");
         assert!((surged[2] / calm[2] - 1.0).abs() < 0.01, "{load:?}: {calm:?} {surged:?}");

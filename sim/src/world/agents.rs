@@ -352,7 +352,8 @@ impl<M: Machine> World<M> {
         instance.tally = Tally::default();
         instance.faults = agent.faults.of_new_process(now);
         instance.quota = CpuQuota::default();
-        let (slot, node) = (instance.slot, place.node);
+        let slot = instance.slot;
+        let node = place.node;
         self.begin_startup(id, kernel);
         self.host(node).memory.start(now, slot, &service.memory);
         self.set_leak(id, kernel);

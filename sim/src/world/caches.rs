@@ -64,7 +64,8 @@ impl<M: Machine> World<M> {
                 let content = call.machine.spec().content;
                 let owner = (call.machine.last_replica())
                     .and_then(|reached| self.responding_owner(reached, has_response, content));
-                let next = owner.map_or(CachedRead::Bypassing, |it| self.look_up(it, content, now));
+                let next =
+                    owner.map_or(CachedRead::Bypassing, |owner| self.look_up(owner, content, now));
                 self.recorder.count_lookup(call.service(), next == CachedRead::Idle, now);
                 self.jobs[job].read = next;
                 return Ending::Succeeded;

@@ -62,7 +62,8 @@ impl<M: Machine> World<M> {
         }
         // Without an answer, the leader of the second fork would begin the rollout by itself.
         let (world, fork_kernel) = unchanged.parts_mut();
-        let (with, without) = (Losses::default(), Losses::default());
+        let with = Losses::default();
+        let without = Losses::default();
         let refusal = Rehearsal {
             change,
             with,
@@ -77,7 +78,8 @@ impl<M: Machine> World<M> {
                     .err()
                     .map(|error| error.to_string());
             }
-            let (now, then) = (fork.model.recorder.total, self.recorder.total);
+            let now = fork.model.recorder.total;
+            let then = self.recorder.total;
             let requests = now.ended() - then.ended();
             Losses { requests, lost: requests - (now.succeeded - then.succeeded) }
         });

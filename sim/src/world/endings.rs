@@ -39,8 +39,10 @@ impl<M: Machine> World<M> {
         let Some(call) = self.calls.remove(key) else { return };
         kernel.free_timer(call.timer);
         if let Some(traffic) = &mut self.recorder.traffic {
-            let (caller, callee) = (call.machine.spec().site.caller, call.service());
-            let (took, attempts) = (kernel.now() - call.started, call.attempts);
+            let caller = call.machine.spec().site.caller;
+            let callee = call.service();
+            let took = kernel.now() - call.started;
+            let attempts = call.attempts;
             traffic.call_ended(kernel.now(), EndedCall { caller, callee, took, attempts, ending });
         }
         let blame = call.blame.unwrap_or(Blame::new(call.service(), Reason::Unstated));

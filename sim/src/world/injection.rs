@@ -86,7 +86,8 @@ impl<M: Machine> World<M> {
     /// The sum of the delays that the faults in progress give to a request, and whether one of them
     /// fails it.
     fn injected(&self, request: &Request) -> (Duration, bool) {
-        let (mut total, mut fails) = (Duration::ZERO, false);
+        let mut total = Duration::ZERO;
+        let mut fails = false;
         let applies = |only: &Option<usize>| match only {
             Some(only) => !request.ping && *only == request.operation as usize,
             None => !request.ping || self.is_of_deep_check(request),

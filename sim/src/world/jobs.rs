@@ -367,8 +367,8 @@ impl<M: Machine> World<M> {
     fn call_dependencies(&mut self, key: JobKey, kernel: &mut Kernel) {
         let job = &mut self.jobs[key];
         job.is_calling = true;
-        let (service, operation) =
-            (self.instances[job.instance.index()].place.service, job.operation);
+        let service = self.instances[job.instance.index()].place.service;
+        let operation = job.operation;
         let mut stage = None;
         loop {
             // A call may have ended at once, and the process with it.
@@ -535,7 +535,8 @@ impl<M: Machine> World<M> {
     fn release_worker(&mut self, key: JobKey, kernel: &mut Kernel) {
         let job = &mut self.jobs[key];
         job.released = Some(kernel.now());
-        let (id, mut dropped) = (job.instance, Vec::new());
+        let id = job.instance;
+        let mut dropped = Vec::new();
         if let Some(next) = self.pass_on_worker(id, &mut dropped, kernel) {
             self.work(next, kernel);
         }

@@ -108,7 +108,8 @@ mod tests {
     #[test]
     fn two_instances_at_once_lack_each_others_entries() {
         let mut ledger = Ledger::default();
-        let (mut one, mut two) = (Entries::new(), Entries::new());
+        let mut one = Entries::new();
+        let mut two = Entries::new();
         for _ in 0..5 {
             for state in [&mut one, &mut two] {
                 let serial = ledger.hand_out();
@@ -127,7 +128,9 @@ mod tests {
         fn every_acknowledged_entry_is_kept_or_lost_once(lives in prop::collection::vec((prop::collection::vec(any::<bool>(), 0..20), 0u64..40), 1..10)) {
             let mut ledger = Ledger::default();
             let mut state = Entries::new();
-            let (mut promised, mut lost, mut kept) = (0, 0, 0);
+            let mut promised = 0;
+            let mut lost = 0;
+            let mut kept = 0;
             for (entries, left) in lives {
                 for acknowledged in entries {
                     let serial = ledger.hand_out();

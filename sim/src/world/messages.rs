@@ -103,7 +103,9 @@ impl<M: Machine> World<M> {
             // Held for ever by a clog without an end: in flight until the run ends.
             Fate::Held => return,
         };
-        let (packets, taken, sent) = (1 + u32::from(again.is_some()), false, kernel.now());
+        let packets = 1 + u32::from(again.is_some());
+        let taken = false;
+        let sent = kernel.now();
         let flight = Flight { from, to, bytes, packets, taken, corrupt, sent, due, payload };
         let event = Event::Deliver(self.flights.insert(flight), digest(from, to, bytes.0, kind));
         kernel.schedule_at(due, event);

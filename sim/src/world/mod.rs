@@ -355,7 +355,7 @@ fn essential_callees(service: &Service) -> Vec<ServiceId> {
         let usual = calls.filter(|call| call.mode == CallMode::Required && call.chance.get() > 0.5);
         usual.map(|call| call.service).collect::<BTreeSet<_>>()
     });
-    Vec::from_iter(of_operations.reduce(|all, one| &all & &one).unwrap_or_default())
+    Vec::from_iter(of_operations.reduce(|common, callees| &common & &callees).unwrap_or_default())
 }
 
 /// The deployment of a scenario, as its nodes know it. A service does not list its spares.

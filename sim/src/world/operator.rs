@@ -158,8 +158,8 @@ impl<M: Machine> World<M> {
 
     /// What the stack sees of a push.
     fn request_for(&self, id: FaultId) -> Option<Push> {
-        let (push, newest) =
-            (self.schedule.get(id).kind.push()?, self.operator.newest.unwrap_or(1));
+        let push = self.schedule.get(id).kind.push()?;
+        let newest = self.operator.newest.unwrap_or(1);
         let edit = match push.flaw {
             Some(Flaw::Blank) => Edit::Replace(Document::new()),
             Some(Flaw::CleanUp) => Edit::Remove(newest),

@@ -172,7 +172,8 @@ impl<M: Machine> World<M> {
     /// Whether an entry that the local disk has must wait for state replicas; then it does.
     pub(super) fn waits_for_replication(&mut self, key: JobKey, kernel: &mut Kernel) -> bool {
         let job = &self.jobs[key];
-        let (id, deadline) = (job.instance, job.deadline);
+        let id = job.instance;
+        let deadline = job.deadline;
         if self.is_replicated(id, key) {
             return false;
         }

@@ -243,9 +243,9 @@ impl Line {
     /// none, it merges any two.
     fn condense(&mut self) {
         let is_calm = |row: &RequestRow| row.all_succeeded() && row.delayed == 0;
-        self.join(|one, next| is_calm(one) && is_calm(next));
+        self.join(|row, next| is_calm(row) && is_calm(next));
         if self.rows.len() > ROWS_MAX / 4 * 3 {
-            self.join(|one, next| one.all_succeeded() && next.all_succeeded());
+            self.join(|row, next| row.all_succeeded() && next.all_succeeded());
         }
         if self.rows.len() > ROWS_MAX / 4 * 3 {
             self.join(|_, _| true);

@@ -97,7 +97,8 @@ impl<M: Machine> World<M> {
         if request.ping {
             return self.respond_to_ping(node, from, id, &request, kernel);
         }
-        let (waiting, busy) = (agent.waiting.len() as u32, agent.busy);
+        let waiting = agent.waiting.len() as u32;
+        let busy = agent.busy;
         let Ok(token) = self.own_token(request.agent, node, now) else {
             return self.reject_request(node, from, &request, Reason::NotReady, kernel);
         };
@@ -127,7 +128,8 @@ impl<M: Machine> World<M> {
         if !self.is_external(request.agent) {
             self.charge_call(node);
             let load = self.nodes[node.index()].host.as_ref().map(|host| host.cpu.load());
-            let (mut time_needed, mut releases_worker) = (Duration::ZERO, false);
+            let mut time_needed = Duration::ZERO;
+            let mut releases_worker = false;
             self.drive(node, InputCost::Fixed, kernel, |machine, cx| {
                 cx.set_cpu_load(load);
                 machine.handle(Input::Request(ask), cx);
@@ -203,8 +205,8 @@ impl<M: Machine> World<M> {
         dropped: &mut Vec<EndedRequest>,
     ) -> Option<JobKey> {
         let agent = &self.instances[id.index()];
-        let (newest, done) =
-            (&self.jobs[*agent.waiting.back()?], now.saturating_add(agent.time_needed));
+        let newest = &self.jobs[*agent.waiting.back()?];
+        let done = now.saturating_add(agent.time_needed);
         let too_late = if newest.deadline > done { done } else { now };
         loop {
             let key = self.instances[id.index()].waiting.pop_front()?;
@@ -323,7 +325,8 @@ impl<M: Machine> World<M> {
     ) {
         let (call, caller) = to;
         let service = self.place(job.instance).service;
-        let (degraded, lost) = (job.degraded, job.lost && outcome == CallOutcome::Error);
+        let degraded = job.degraded;
+        let lost = job.lost && outcome == CallOutcome::Error;
         let origin =
             if job.failed { hms_machine::Origin::Dependency } else { hms_machine::Origin::Callee };
         let held = kernel.now() - job.arrived;

@@ -33,7 +33,8 @@ impl Recorder {
                 window.value_at_quantile(quantile)
             })
         };
-        let (latency_p50, latency_p99) = (percentile(0.5), percentile(0.99));
+        let latency_p50 = percentile(0.5);
+        let latency_p99 = percentile(0.99);
         window.reset();
         let row = SeriesRow {
             at: now,

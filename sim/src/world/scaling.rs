@@ -113,7 +113,8 @@ impl<M: Machine> World<M> {
         let present = self.directory.services[service].agents.iter().zip(cores);
         let usage: Vec<_> = present.map(|(agent, cores)| self.usage(*agent, cores)).collect();
         let scaler = &mut self.scalers[position as usize];
-        let (at, before) = (kernel.now(), usage.len());
+        let at = kernel.now();
+        let before = usage.len();
         let after = scaler.controller.decide(&usage, at) as usize;
         if after == before {
             return;

@@ -103,7 +103,8 @@ mod tests {
 
     #[test]
     fn work_beyond_the_quota_of_a_period_is_complete_in_a_later_one() {
-        let (mut quota, ms) = (CpuQuota::default(), Duration::from_millis);
+        let mut quota = CpuQuota::default();
+        let ms = Duration::from_millis;
         let mut claim = |at, cpu| quota.claim(Instant::ZERO + ms(at), ms(cpu), 0.2) - Instant::ZERO;
         assert_eq!(claim(10, 20), ms(10), "20 ms fit into the first period");
         assert_eq!(claim(40, 5), ms(105));

@@ -56,7 +56,8 @@ impl<M: Machine> World<M> {
             None => self.fetch(id, 0, kernel),
             Some(restore) => {
                 instance.process = Process::Loading;
-                let (life, bytes) = (instance.life, instance.state.bytes_to_read(restore));
+                let life = instance.life;
+                let bytes = instance.state.bytes_to_read(restore);
                 let tag = DiskTag::Load { instance: id, life };
                 self.submit_disk(
                     self.node_of(id),

@@ -430,7 +430,8 @@ impl<M: Machine> World<M> {
         }
         instance.process = Process::Fetching { asked: asked + 1 };
         instance.offers = Offers::default();
-        let (life, term) = (instance.life, instance.term());
+        let life = instance.life;
+        let term = instance.term();
         let again = kernel
             .now()
             .saturating_add(FETCH_WAIT.saturating_mul(1 << asked.min(FETCH_QUESTIONS - 1)));

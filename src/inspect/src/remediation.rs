@@ -142,13 +142,14 @@ impl Episode {
                 .iter()
                 .filter_map(recovery)
         };
-        Ok(begun().any(|one| one.agent == agent) && begun().all(|one| one.rung == rung))
+        Ok(begun().any(|action| action.agent == agent) && begun().all(|action| action.rung == rung))
     }
 
     /// The simulation state after the next event, during which the ladder has only this rung, if
     /// one is named.
     fn stepped(&self, only: Option<Rung>) -> Result<ClusterSimulation, RunError> {
-        let (mut world, mut stack) = (stepping::copy(&self.world), self.trial.stack.clone());
+        let mut world = stepping::copy(&self.world);
+        let mut stack = self.trial.stack.clone();
         if let Some(only) = only {
             let limit = |rung| if rung == only { u32::MAX } else { 0 };
             stack.ladder.retry_limit = limit(Rung::Retry);
@@ -173,7 +174,8 @@ fn next_recovery(
     go_on: &dyn Fn() -> bool,
 ) -> Result<Option<Recovery>, RunError> {
     loop {
-        let (rows, next) = (world.model.recorder.trace.len(), world.events() + 1);
+        let rows = world.model.recorder.trace.len();
+        let next = world.events() + 1;
         if limits.events.is_some_and(|most| next > most) {
             return Ok(None);
         }

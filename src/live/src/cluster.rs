@@ -56,7 +56,9 @@ pub fn run(
     let setup = fitting(spec, limits, &Capacity::measure())?;
     set_child_subreaper(Some(getpid())).map_err(io::Error::from)?;
     let hosts = (0..setup.topology.nodes()).map(|_| Host::new()).collect::<io::Result<_>>()?;
-    let (secret, logs, rows) = (Secret::draw()?, Vec::new(), Vec::new());
+    let secret = Secret::draw()?;
+    let logs = Vec::new();
+    let rows = Vec::new();
     let mut cluster = Cluster {
         spec,
         program,
@@ -117,10 +119,8 @@ struct Group {
 
 impl Host {
     fn new() -> io::Result<Host> {
-        let (udp, tcp) = (
-            UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?,
-            TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?,
-        );
+        let udp = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?;
+        let tcp = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         let ports = Ports { udp: udp.local_addr()?.port(), tcp: tcp.local_addr()?.port() };
         Ok(Host {
             group: None,
@@ -182,7 +182,8 @@ impl Cluster<'_> {
             self.boot(NodeId::from_index(index), None)?;
         }
         self.wait_for(|_| true, Instant::ZERO, watch)?;
-        let (clock, end) = (RunClock::start(), self.setup.end());
+        let clock = RunClock::start();
+        let end = self.setup.end();
         for group in self.hosts.iter_mut().filter_map(|host| host.group.as_mut()) {
             group.socket.write_all(&wire::frame(&clock))?;
         }
@@ -241,7 +242,8 @@ impl Cluster<'_> {
         if !watch(now) {
             return Err(LiveError::Interrupted(now));
         }
-        let (mut processes, mut memory) = (0, 0);
+        let mut processes = 0;
+        let mut memory = 0;
         for (index, host) in self.hosts.iter_mut().enumerate() {
             // The temporary folder is often in memory.
             memory += host.disk.metadata()?.len();

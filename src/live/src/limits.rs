@@ -141,8 +141,9 @@ fn processes(scenario: &Scenario) -> usize {
 
 fn too_large(scenario: &Scenario, limits: &Limits) -> Vec<String> {
     let mut reasons = Vec::new();
-    let (needed, hosts, limit) =
-        (processes(scenario), scenario.cluster.hosts.len(), limits.processes);
+    let needed = processes(scenario);
+    let hosts = scenario.cluster.hosts.len();
+    let limit = limits.processes;
     if needed > limit {
         let fits = match limit.saturating_sub(needed - hosts) {
             0..3 => format!(
@@ -296,13 +297,15 @@ fn simulated_keys(service: &Service) -> Vec<&'static str> {
 /// Delays between regions are made by timers, which must not be late by more than a fifth of the
 /// shortest.
 fn too_busy(scenario: &Scenario, capacity: &Capacity) -> Option<String> {
-    let (regions, network) = (scenario.cluster.regions.len(), &scenario.network);
+    let regions = scenario.cluster.regions.len();
+    let network = &scenario.network;
     let pairs = (0..regions).flat_map(|from| (0..from).map(move |to| (from, to)));
     let delay = |(from, to): (usize, usize)| match &network.matrix {
         Some(matrix) => matrix.base[from][to].as_millis_f64(),
         None => network.wan.latency.quantile(0.5) / 1e6,
     };
-    let (shortest, late) = (pairs.map(delay).reduce(f64::min)?, capacity.lateness.as_millis_f64());
+    let shortest = pairs.map(delay).reduce(f64::min)?;
+    let late = capacity.lateness.as_millis_f64();
     (late * 5.0 > shortest.max(1.0)).then(|| {
         format!(
             "cluster.regions: they are {shortest:.1} ms apart, and this machine is so busy that \
@@ -326,11 +329,11 @@ fn cost(scenario: &Scenario, id: ServiceId, known: &mut [Option<(f64, f64)>]) ->
         .map_or(0.0, |journal| journal.writes.get() * journal.entry.0 as f64);
     // A service with several operations is refused anyway.
     let operation = &service.operations[0];
-    let (mut cpu, mut memory) =
-        (operation.work.mean() / 1e9 / speed + CALL_CPU, CALL_MEMORY + ENTRY_COPIES * written);
+    let mut cpu = operation.work.mean() / 1e9 / speed + CALL_CPU;
+    let mut memory = CALL_MEMORY + ENTRY_COPIES * written;
     for call in &operation.calls {
-        let (times, below) =
-            (call.chance.get() * f64::from(call.count), cost(scenario, call.service, known));
+        let times = call.chance.get() * f64::from(call.count);
+        let below = cost(scenario, call.service, known);
         cpu += times * below.0;
         memory += times * below.1;
     }
@@ -368,7 +371,8 @@ fn rate(setup: &Setup, index: usize, load: &Load, cpu: f64) -> f64 {
 }
 
 fn too_heavy(setup: &Setup, limits: &Limits, capacity: &Capacity) -> Vec<String> {
-    let (scenario, mut reasons) = (&setup.scenario, Vec::new());
+    let scenario = &setup.scenario;
+    let mut reasons = Vec::new();
     let faults = setup.schedule.faults.len();
     if faults > FAULTS_MAX {
         reasons.push(format!(
@@ -376,15 +380,17 @@ fn too_heavy(setup: &Setup, limits: &Limits, capacity: &Capacity) -> Vec<String>
                 shorter run or with longer gaps"
         ));
     }
-    let (mut requests, mut cores, mut growth, mut known) =
-        (0.0, 0.0, 0.0, vec![None; scenario.services.len()]);
+    let mut requests = 0.0;
+    let mut cores = 0.0;
+    let mut growth = 0.0;
+    let mut known = vec![None; scenario.services.len()];
     for (index, load) in scenario.loads.iter().enumerate() {
         let (cpu, memory) = cost(scenario, load.service, &mut known);
         let rate = rate(setup, index, load, cpu);
         (requests, cores, growth) = (requests + rate, cores + rate * cpu, growth + rate * memory);
     }
-    let (idle, room) =
-        (NODE_CORES * setup.topology.nodes() as f64, CORES_SHARE * capacity.cores as f64);
+    let idle = NODE_CORES * setup.topology.nodes() as f64;
+    let room = CORES_SHARE * capacity.cores as f64;
     if idle >= room {
         let fits = (room / NODE_CORES / 2.0).floor();
         reasons.push(format!(
@@ -400,8 +406,8 @@ fn too_heavy(setup: &Setup, limits: &Limits, capacity: &Capacity) -> Vec<String>
             (requests * (room - idle) / cores * 10.0).floor() / 10.0
         ));
     }
-    let (fixed, allowed) =
-        (PROCESS_MEMORY * processes(scenario) as f64, limits.memory.min(capacity.memory));
+    let fixed = PROCESS_MEMORY * processes(scenario) as f64;
+    let allowed = limits.memory.min(capacity.memory);
     let needed = fixed + growth * scenario.run.duration.as_secs_f64();
     if needed > allowed.0 as f64 {
         let by = if allowed == limits.memory { "--memory allows" } else { "this machine has" };
@@ -494,10 +500,8 @@ mod tests {
 
     #[test]
     fn regions_need_a_machine_whose_timers_are_on_time() {
-        let (regions, busy) = (
-            ["cluster.regions=3", "network.wan.latency=20ms"],
-            Capacity { lateness: Duration::from_millis(8), ..IDLE },
-        );
+        let regions = ["cluster.regions=3", "network.wan.latency=20ms"];
+        let busy = Capacity { lateness: Duration::from_millis(8), ..IDLE };
         assert!(refusal(&regions, busy).contains("latencies from 40 ms would fit"));
         assert_eq!((refusal(&regions, IDLE), refusal(&[], busy)), (String::new(), String::new()));
     }

@@ -74,7 +74,8 @@ impl Measurements {
     /// The values with which the simulation of `scenario` has these times. What was not measured is
     /// left out.
     pub fn settings(&self, scenario: &Scenario) -> Vec<Setting> {
-        let (network, host) = (&scenario.network, &scenario.cluster.hosts[0]);
+        let network = &scenario.network;
+        let host = &scenario.cluster.hosts[0];
         let paths = [
             ("host", &network.host),
             ("rack", &network.rack),
@@ -103,10 +104,8 @@ impl Measurements {
             &self.fsync,
         ));
         if self.inputs > 0 {
-            let (path, measured) = (
-                "cluster.host.stack_cpu".to_owned(),
-                self.node_cpu / self.inputs as f64 * host.speed,
-            );
+            let path = "cluster.host.stack_cpu".to_owned();
+            let measured = self.node_cpu / self.inputs as f64 * host.speed;
             settings.push(Setting {
                 path,
                 value: time(measured),
@@ -150,7 +149,9 @@ fn distribution(path: String, stated_nanos: f64, samples: &[f64]) -> Option<Sett
     let mean = |values: &[f64]| values.iter().sum::<f64>() / values.len() as f64;
     let mut sorted = samples.to_vec();
     sorted.sort_by(f64::total_cmp);
-    let (mut values, mut weights, mut from) = (Vec::new(), Vec::new(), 0);
+    let mut values = Vec::new();
+    let mut weights = Vec::new();
+    let mut from = 0;
     for until in PARTS.map(|part| sorted.len() * part / 100) {
         if until > from {
             values.push(time(mean(&sorted[from..until])));

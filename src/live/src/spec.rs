@@ -40,7 +40,8 @@ pub struct RunSpec {
 impl RunSpec {
     /// The scenario as the seed draws it and the stack's overrides change it.
     pub(crate) fn parse_scenario(&self) -> Result<Scenario, LiveError> {
-        let (stated, stack) = (Arc::new(self.parse_stated_scenario()?), self.parse_stack()?);
+        let stated = Arc::new(self.parse_stated_scenario()?);
+        let stack = self.parse_stack()?;
         settings::check(&stated, &stack)
             .map_err(|problems| LiveError::Invalid(render_all(&problems, "stack", &self.stack)))?;
         let drawn = stated.drawn(Seed(self.seed)).map_or(stated, Arc::new);
@@ -131,8 +132,9 @@ pub(crate) struct Transition {
 
 impl Setup {
     pub(crate) fn new(scenario: Scenario, seed: u64) -> Setup {
-        let (topology, placement, streams) =
-            (Topology::new(&scenario), Placement::new(&scenario), Streams::new(Seed(seed)));
+        let topology = Topology::new(&scenario);
+        let placement = Placement::new(&scenario);
+        let streams = Streams::new(Seed(seed));
         Setup {
             directory: Arc::new(hms_sim::world::directory(&scenario, &topology, &placement)),
             schedule: Arc::new(Schedule::generate(&scenario, &placement, &streams)),

@@ -166,7 +166,7 @@ fn rows(text: &mut String, keys: &[Key<'_>]) {
 }
 
 impl fmt::Display for Key<'_> {
-    /// The cells of the key's row.
+    /// The fields of the key's row.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Key { name, schema, required } = *self;
         let default = match schema.get("default") {

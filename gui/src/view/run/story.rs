@@ -13,7 +13,7 @@ use super::{Push, RunView, node_name};
 
 /// With more faults than this, neighbouring bands are joined, and playback does not slow down.
 pub const FAULTS_SHOWN: usize = 60;
-/// From this many attempts per call on, retries are part of the sentence.
+/// From this many attempts per call on, retries are part of the sentence. Chosen by hand.
 const AMPLIFIED: f64 = 1.5;
 
 /// A time in which a fault lasts, or several do.
@@ -79,7 +79,7 @@ impl RunView {
         let failed = self.failed_requests();
         let rate = |run: &RunView| percent(run.chronicle.objective("client_loss").unwrap_or(0.0));
         let effect = match before {
-            // The requests that its users could not send are in the error rate, and in no count.
+            // Users who wait send fewer requests. Only the error rate includes those not sent.
             Some(before) if self.has_closed_load() => {
                 format!("the error rate went from {} to {}", rate(before), rate(self))
             }
@@ -98,10 +98,10 @@ impl RunView {
 
     /// This run beside another one of the same scenario.
     pub fn comparison_sentence(&self, other: &RunView) -> Option<String> {
-        let [own, others] = [self, other].map(|run| run.chronicle.objective("client_loss"));
-        let (own, others) = (percent(own?), percent(others?));
+        let rate = percent(self.chronicle.objective("client_loss")?);
+        let other_rate = percent(other.chronicle.objective("client_loss")?);
         let other = other.name_beside(self);
-        Some(format!("Error rate: {own} with {}, {others} with {other}.", self.configuration))
+        Some(format!("Error rate: {rate} with {}, {other_rate} with {other}.", self.configuration))
     }
 }
 
@@ -145,11 +145,14 @@ fn worst(chronicle: &Chronicle) -> Option<(&Episode, f64)> {
         .episodes
         .iter()
         .filter_map(|episode| Some((episode, episode.restore_seconds.or(episode.outage_seconds)?)));
-    outages.filter(|(_, seconds)| *seconds > 0.0).max_by(|one, other| {
-        one.0.missed_requests.cmp(&other.0.missed_requests).then(one.1.total_cmp(&other.1))
-    })
+    outages.filter(|(_, seconds)| *seconds > 0.0).max_by(
+        |(fault, seconds), (other, other_seconds)| {
+            fault.missed_requests.cmp(&other.missed_requests).then(seconds.total_cmp(other_seconds))
+        },
+    )
 }
 
+/// The headline of a run: its worst fault, and what clients saw.
 fn sentence(chronicle: &Chronicle, pushes: &[Push]) -> String {
     let errors = errors(chronicle);
     let Some((worst, outage)) = worst(chronicle) else {
@@ -190,18 +193,17 @@ fn amplification<'a>(
     let interval = |instant: Instant| instant.as_nanos() / traffic.every.as_nanos();
     let end = episode.start.saturating_add(Duration::from_secs_f64(seconds));
     let during = interval(episode.start)..=interval(end);
-    let mut sums = vec![(0_u64, 0); services.len()];
+    let mut attempts = vec![0_u64; services.len()];
+    let mut calls = vec![0_u64; services.len()];
     for row in traffic.rows.iter().filter(|row| during.contains(&row.index)) {
         for ((_, callee), counts) in &row.calls {
-            sums[callee.index()].0 += counts.attempts_of_ended;
-            sums[callee.index()].1 += counts.ended;
+            attempts[callee.index()] += counts.attempts_of_ended;
+            calls[callee.index()] += counts.ended;
         }
     }
-    let (service, (attempts, calls)) = sums
-        .into_iter()
-        .enumerate()
-        .max_by_key(|(_, (attempts, calls))| attempts.saturating_sub(*calls))?;
-    let factor = attempts as f64 / calls.max(1) as f64;
+    let service = (0..services.len())
+        .max_by_key(|&service| attempts[service].saturating_sub(calls[service]))?;
+    let factor = attempts[service] as f64 / calls[service].max(1) as f64;
     (factor >= AMPLIFIED).then_some((&services[service].name, factor))
 }
 
@@ -279,54 +281,72 @@ fn focus(chronicle: &Chronicle) -> Instant {
     let picture = &chronicle.picture;
     let outage = worst(chronicle).map(|(fault, outage)| (fault.start.as_secs_f64(), outage));
     let (from, length) = outage.unwrap_or((picture.warmup, picture.length));
-    let affected = |interval: &&Interval| interval.failed + interval.degraded;
-    let within = picture.intervals.iter().filter(|one| one.to > from && one.from <= from + length);
-    let worst = within
-        .rev()
-        .filter(|one| affected(one) > 0.0)
-        .max_by(|one, other| affected(one).total_cmp(&affected(other)));
-    let fault = outage.map(|(start, _)| start).or(picture.faults.first().map(|fault| fault.start));
-    let seconds = worst.map(|one| (one.from + one.to) / 2.0).or(fault.map(|start| start + 0.5));
-    let instant = Instant::ZERO + Duration::from_secs_f64(seconds.unwrap_or(picture.length / 2.0));
+    let first_fault = picture.faults.first().map(|fault| fault.start);
+    let fault_start = outage.map(|(start, _)| start).or(first_fault);
+    let seconds = match (worst_interval(&picture.intervals, from, from + length), fault_start) {
+        (Some(interval), _) => (interval.from + interval.to) / 2.0,
+        // Half a second into the fault.
+        (None, Some(start)) => start + 0.5,
+        (None, None) => picture.length / 2.0,
+    };
+    let instant = Instant::ZERO + Duration::from_secs_f64(seconds);
     instant.min(chronicle.end())
+}
+
+/// The earliest interval with the most failures and fallback responses between two times.
+fn worst_interval(intervals: &[Interval], from: f64, until: f64) -> Option<&Interval> {
+    let affected = |interval: &Interval| interval.failed + interval.degraded;
+    intervals
+        .iter()
+        .rev()
+        .filter(|interval| interval.to > from && interval.from <= until)
+        .filter(|interval| affected(interval) > 0.0)
+        .max_by(|interval, other| affected(interval).total_cmp(&affected(other)))
 }
 
 fn bands(chronicle: &Chronicle, pushes: &[Push]) -> Vec<Band> {
     let length = chronicle.end().as_secs_f64();
     let until = |end: Option<Instant>| end.map_or(length, |end| end.as_secs_f64().min(length));
-    let of_fault = |episode: &Episode| Band {
-        from: episode.start.as_secs_f64(),
-        until: until(end_of(chronicle, episode)),
-        name: fault_label(&episode.name, &episode.kind).replace('_', " "),
-        caption: format!("{}.", with_detection(chronicle, episode)),
-    };
-    let of_push = |push: &Push| Band {
-        from: push.start.as_secs_f64(),
-        until: until(push.end.map(|(at, _)| at)),
-        name: push.name.clone(),
-        caption: format!(
-            "The push “{}”: {}.",
-            push.name,
-            push.end.map_or("not ended", |(_, how)| how)
-        ),
-    };
-    let mut bands: Vec<Band> =
-        chronicle.episodes.iter().map(of_fault).chain(pushes.iter().map(of_push)).collect();
-    bands.sort_by(|one, other| one.from.total_cmp(&other.from));
+    let mut bands = Vec::new();
+    for episode in &chronicle.episodes {
+        bands.push(Band {
+            from: episode.start.as_secs_f64(),
+            until: until(end_of(chronicle, episode)),
+            name: fault_label(&episode.name, &episode.kind).replace('_', " "),
+            caption: format!("{}.", with_detection(chronicle, episode)),
+        });
+    }
+    for push in pushes {
+        bands.push(Band {
+            from: push.start.as_secs_f64(),
+            until: until(push.end.map(|(at, _)| at)),
+            name: push.name.clone(),
+            caption: format!(
+                "The push “{}”: {}.",
+                push.name,
+                push.end.map_or("not ended", |(_, how)| how)
+            ),
+        });
+    }
+    bands.sort_by(|band, other| band.from.total_cmp(&other.from));
     if bands.len() <= FAULTS_SHOWN {
         return bands;
     }
     let slot = |band: &Band| (band.from / length * FAULTS_SHOWN as f64) as usize;
-    let joined = |group: &[Band]| match group {
-        [one] => one.clone(),
+    bands.chunk_by(|band, next| slot(band) == slot(next)).map(joined).collect()
+}
+
+/// One band in place of neighbouring ones.
+fn joined(bands: &[Band]) -> Band {
+    match bands {
+        [only] => only.clone(),
         many => Band {
             from: many[0].from,
             until: many.iter().map(|band| band.until).fold(0.0, f64::max),
             name: counted(many.len(), "fault"),
             caption: format!("{} faults began.", many.len()),
         },
-    };
-    bands.chunk_by(|one, next| slot(one) == slot(next)).map(joined).collect()
+    }
 }
 
 #[cfg(test)]

@@ -257,7 +257,8 @@ fn a_clone_goes_on_as_the_original_does() {
     }
     run_until(&mut cpu, 100, &mut ends);
     let mut fork = cpu.clone();
-    let (mut straight, mut forked) = (Vec::new(), Vec::new());
+    let mut straight = Vec::new();
+    let mut forked = Vec::new();
     run_until(&mut cpu, u64::MAX, &mut straight);
     run_until(&mut fork, u64::MAX, &mut forked);
     assert_eq!(straight, forked);
@@ -327,7 +328,10 @@ proptest! {
         const SHARES: [Option<f64>; 4] = [Some(1.0), Some(0.3), Some(0.01), None];
         let mut cpu = Cpu::new(1, 1.0, ns(50));
         cpu.submit(at(0), 0, ns(demand), Class::Stack);
-        let (mut now, mut left, mut expected, mut share) = (0u64, Work::of(ns(demand)), None, Some(1.0));
+        let mut now = 0u64;
+        let mut left = Work::of(ns(demand));
+        let mut expected = None;
+        let mut share = Some(1.0);
         for (gap, choice) in changes.into_iter().chain([(1, 0)]) {
             if let Some(share) = share {
                 let rate = Rate::new(share);

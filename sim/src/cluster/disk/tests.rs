@@ -271,7 +271,8 @@ fn every_prefix_of_a_torn_write_is_equally_likely() {
     }
     // Standard error of each count: 28.
     assert!(counts.iter().all(|count| count.abs_diff(1_000) < 115), "{counts:?}");
-    let (none, all) = (Torn::new(0), Torn::new(u64::MAX));
+    let none = Torn::new(0);
+    let all = Torn::new(u64::MAX);
     assert_eq!(
         (none.of(Bytes(u64::MAX)), all.of(Bytes(u64::MAX)), all.of(Bytes(0))),
         (Bytes(0), Bytes(u64::MAX), Bytes(0))
@@ -319,7 +320,9 @@ proptest! {
     ) {
         let mut disk = plain();
         disk.submit(at(0), sync(1));
-        let (mut now, mut worked, mut end) = (0, 0, None);
+        let mut now = 0;
+        let mut worked = 0;
+        let mut end = None;
         for (work, halt, stall) in halts {
             if worked + work >= 1_000 && end.is_none() {
                 end = Some(now + 1_000 - worked);
@@ -339,7 +342,8 @@ proptest! {
     fn the_line_is_never_idle_nor_reordered(sizes in prop::collection::vec((0u64..3_000, 0u64..5_000), 1..40)) {
         let mut disk = plain();
         disk.profile = Arc::new(model::Disk { capacity: Bytes(u64::MAX), ..(*disk.profile).clone() });
-        let (mut arrivals, mut now) = (Vec::new(), 0);
+        let mut arrivals = Vec::new();
+        let mut now = 0;
         let mut ends = Vec::new();
         for (index, (gap, bytes)) in sizes.into_iter().enumerate() {
             now += gap;

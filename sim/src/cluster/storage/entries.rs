@@ -63,7 +63,8 @@ impl Entries {
 
     /// The first `count`.
     pub fn first(&self, count: u64) -> Entries {
-        let (mut first, mut left) = (Entries::new(), count);
+        let mut first = Entries::new();
+        let mut left = count;
         for run in &self.runs {
             let kept = left.min(run.end - run.start);
             if kept == 0 {
@@ -110,7 +111,8 @@ impl Entries {
 
     /// Those that are in both.
     pub fn common(&self, other: &Entries) -> Entries {
-        let (mut left, mut right) = (self.runs.iter().peekable(), other.runs.iter().peekable());
+        let mut left = self.runs.iter().peekable();
+        let mut right = other.runs.iter().peekable();
         let mut runs = SmallVec::new();
         while let (Some(one), Some(two)) = (left.peek(), right.peek()) {
             let both = one.start.max(two.start)..one.end.min(two.end);
@@ -186,8 +188,10 @@ mod tests {
         fn a_row_is_a_sorted_set(one in set(), order in any::<u64>(), two in set(), count in 0u64..25) {
             let mut shuffled: Vec<u64> = one.iter().copied().collect();
             shuffled.sort_by_key(|serial| (serial ^ order).wrapping_mul(0x9E37_79B9_7F4A_7C15));
-            let (one_row, two_row): (Entries, Entries) = (shuffled.into_iter().collect(), two.iter().copied().collect());
-            let (one, two): (Vec<u64>, Vec<u64>) = (one.into_iter().collect(), two.into_iter().collect());
+            let one_row: Entries = shuffled.into_iter().collect();
+            let two_row: Entries = two.iter().copied().collect();
+            let one: Vec<u64> = one.into_iter().collect();
+            let two: Vec<u64> = two.into_iter().collect();
             let cut = one.len().min(count as usize);
             prop_assert_eq!(list(&one_row), one.clone());
             prop_assert_eq!(one_row.len(), one.len() as u64);
@@ -198,7 +202,7 @@ mod tests {
             prop_assert_eq!(&again, &one_row);
             let both: Vec<u64> = one.iter().copied().filter(|serial| two.contains(serial)).collect();
             prop_assert_eq!(list(&one_row.common(&two_row)), both);
-            let shared = one.iter().zip(&two).take_while(|(one, two)| one == two).count();
+            let shared = one.iter().zip(&two).take_while(|(left, right)| left == right).count();
             prop_assert_eq!(one_row.shared_start(&two_row), shared as u64);
         }
     }

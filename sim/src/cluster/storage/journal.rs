@@ -411,7 +411,9 @@ mod tests {
             steps in prop::collection::vec((0u8..6, any::<u64>()), 0..60),
         ) {
             let mut journal = JournalFile::new(Bytes(16));
-            let (mut written, mut synced, mut waiting) = (0u64, 0u64, 0u64);
+            let mut written = 0u64;
+            let mut synced = 0u64;
+            let mut waiting = 0u64;
             for (step, word) in steps {
                 match step {
                     0 | 1 => {

@@ -68,9 +68,12 @@ fn crash_again_and_again(sync: bool) -> Losses {
     let size = RecordFile::size(&[0; RECORD]);
     let streams = Streams::new(Seed(9));
     let mut disk = Disk::new(streams, NodeId(1), Arc::new(profile));
-    let (mut file, mut journal) = (RecordFile::new(), JournalFile::new(size));
+    let mut file = RecordFile::new();
+    let mut journal = JournalFile::new(size);
     let mut losses = Losses { crashes: 300, ..Losses::default() };
-    let (mut acknowledged, mut now, mut next_record) = (0, 0, 0u64);
+    let mut acknowledged = 0;
+    let mut now = 0;
+    let mut next_record = 0u64;
     for crash in 0..losses.crashes {
         let until = now + streams.draw(Purpose::named("test/uptime"), 0, crash).below(2_000_000);
         loop {

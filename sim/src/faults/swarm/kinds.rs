@@ -106,8 +106,8 @@ pub(super) fn draw(
         }
         SwarmKind::Regression => {
             let factor = ranges::REGRESSION.draw_factor(intensity, draw);
-            let (errors, replicas) =
-                (share(ranges::GRAY, intensity, draw), share(ranges::ROLLED_OUT, 1.0, draw));
+            let errors = share(ranges::GRAY, intensity, draw);
+            let replicas = share(ranges::ROLLED_OUT, 1.0, draw);
             (FaultKind::Regression { factor, errors, replicas }, usual)
         }
         SwarmKind::Outage => {

@@ -263,8 +263,9 @@ fn rules_of_one_group_fire_together_whatever_their_targets_and_kinds() {
         ]),
         3,
     );
-    let (power, clock, link) =
-        (named(&schedule, "power"), named(&schedule, "clock"), named(&schedule, "link"));
+    let power = named(&schedule, "power");
+    let clock = named(&schedule, "clock");
+    let link = named(&schedule, "link");
     assert!(power.len() > 3);
     for ((power, clock), link) in power.iter().zip(&clock).zip(&link) {
         assert_eq!((power.start, power.start), (clock.start, link.start));

@@ -150,7 +150,8 @@ fn the_first_differing_event_is_found_by_bisection_and_replay() {
     let start = toy(7, 50, &[0, 10, 1_000, 70_000], QueueKind::Ladder);
     let mut disturbed_start = start.clone();
     disturbed_start.model.disturbed_at = Some(30_000);
-    let (mut left, mut right) = (start.clone(), disturbed_start.clone());
+    let mut left = start.clone();
+    let mut right = disturbed_start.clone();
     run(&mut left, 60_000);
     run(&mut right, 60_000);
     assert_ne!(left.hash(), right.hash());
@@ -160,7 +161,8 @@ fn the_first_differing_event_is_found_by_bisection_and_replay() {
         first_divergent_event(start.clone(), disturbed_start.clone(), chunk, &budget(60_000))
             .unwrap()
             .unwrap();
-    let (on_left, on_right) = (divergence.left.unwrap(), divergence.right.unwrap());
+    let on_left = divergence.left.unwrap();
+    let on_right = divergence.right.unwrap();
     assert!(
         divergence.index >= 30_000 && divergence.index == on_left.index && on_left != on_right,
         "{divergence:?}"

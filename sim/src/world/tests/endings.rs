@@ -144,7 +144,8 @@ fn a_call_that_is_put_off_is_asked_about_again_and_has_lost_no_attempt() {
     let record = &simulation.model.recorder.loads[0];
     assert_eq!(record.requests.failed, 0);
     // Three times 20 ms and the work, to the precision of the histogram.
-    let (least, most) = (record.succeeded.min(), record.succeeded.max());
+    let least = record.succeeded.min();
+    let most = record.succeeded.max();
     assert!(least > 60_900_000 && most < 61_100_000, "{least} {most}");
     assert!(toy(&simulation, INGRESS).ends().iter().all(|end| end.attempt == 0));
 }

@@ -139,7 +139,9 @@ fn a_state_replica_costs_bytes_and_time() {
         let latency = simulation.model.recorder.loads[0].succeeded.value_at_quantile(0.5);
         (bytes, latency)
     };
-    let (without, one, two) = (cost(0), cost(1), cost(2));
+    let without = cost(0);
+    let one = cost(1);
+    let two = cost(2);
     // Some 3,000 entries of 1,000 bytes to two state replicas.
     assert!(one.0 - without.0 > 5_500_000, "{} {}", one.0, without.0);
     assert!(without.1 < one.1 && one.1 <= two.1, "{} {} {}", without.1, one.1, two.1);

@@ -261,7 +261,8 @@ fn a_checkpoint_shortens_the_next_start() {
     let short = finished(keeper(), strict(&[(30, 0, Order::Checkpoint(A)), death, start]), 1);
     assert!(news(&short, 0).contains(&AgentEvent::Checkpointed { ok: true }));
     // 31 s of 50 entries at 1 ms each, or one second of them.
-    let (long_start, short_start) = (starts(&long)[1], starts(&short)[1]);
+    let long_start = starts(&long)[1];
+    let short_start = starts(&short)[1];
     assert!(
         (1.6..1.8).contains(&long_start) && (0.14..0.2).contains(&short_start),
         "{long_start} {short_start}"

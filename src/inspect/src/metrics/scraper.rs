@@ -49,7 +49,8 @@ impl Scraper {
         precision: Precision,
         step: Duration,
     ) -> Scraper {
-        let (scenario, directory) = (&simulation.model.scenario, simulation.model.directory());
+        let scenario = &simulation.model.scenario;
+        let directory = simulation.model.directory();
         let mut registry = Registry::new(usize::MAX, precision);
         let names = scenario
             .cluster
@@ -75,7 +76,8 @@ impl Scraper {
         let targets = targets.collect();
         registry.describe(UP.0, UP.1);
         let usual = Settings::default();
-        let (raw, minutes) = (usual.raw.saturating_add(step), usual.minutes.saturating_add(step));
+        let raw = usual.raw.saturating_add(step);
+        let minutes = usual.minutes.saturating_add(step);
         let hours = usual.hours.max(scenario.run.duration);
         let store =
             Store::new(Settings { raw, minutes, hours, lateness: step, precision, ..usual });

@@ -32,10 +32,14 @@ impl NamedSeries {
 /// A row for each point: `metric` (empty for what was computed), a column for each label,
 /// `seconds`, `value`.
 pub fn sheet(series: &[NamedSeries]) -> Sheet {
-    let rows = || series.iter().flat_map(|one| one.points().map(move |point| (&one.curve, point)));
+    let rows = || {
+        series.iter().flat_map(|series| series.points().map(move |point| (&series.curve, point)))
+    };
     let text = |text: &str| (!text.is_empty()).then(|| text.to_owned());
-    let labels: BTreeSet<&str> =
-        series.iter().flat_map(|one| one.curve.labels.iter().map(|(label, _)| label)).collect();
+    let labels: BTreeSet<&str> = series
+        .iter()
+        .flat_map(|series| series.curve.labels.iter().map(|(label, _)| label))
+        .collect();
     let mut sheet =
         Sheet::new("metrics").texts("metric", rows().map(|(curve, _)| text(&curve.name)));
     for label in labels {

@@ -16,7 +16,8 @@ fn last(metrics: &RunMetrics, text: &str, until: u64) -> f64 {
 #[test]
 fn what_the_nodes_count_is_what_the_simulator_knows() {
     let inputs = fixture::inputs(1);
-    let (metrics, outcome) = (metrics_of(&inputs), fixture::run(&inputs));
+    let metrics = metrics_of(&inputs);
+    let outcome = fixture::run(&inputs);
     let started: u64 = outcome.recorder.series.iter().map(|row| row.requests.started).sum();
     assert_eq!(
         last(&metrics, r#"increase(hms_calls_total{node="users", service="api"}[1m])"#, 20),

@@ -43,7 +43,8 @@ pub struct BreakerBelief {
 
 /// The beliefs of `node`; `None` while it is down.
 pub fn beliefs(simulation: &ClusterSimulation, node: NodeId) -> Option<Beliefs> {
-    let (world, now) = (&simulation.model, simulation.now());
+    let world = &simulation.model;
+    let now = simulation.now();
     let machine = world.machine(node)?;
     let peers = || {
         (0..world.scenario.cluster.hosts.len()).map(NodeId::from_index).filter(|peer| *peer != node)
@@ -95,7 +96,10 @@ mod tests {
             beliefs(world, NodeId(1)).unwrap()
         };
         // Node 0 is cut off from 6 s to 9 s.
-        let (before, just_now, later, after) = (of(5_000), of(6_010), of(8_900), of(18_000));
+        let before = of(5_000);
+        let just_now = of(6_010);
+        let later = of(8_900);
+        let after = of(18_000);
         assert_eq!((before.suspects.as_slice(), before.unreachable.as_slice()), (&[][..], &[][..]));
         assert_eq!(
             (just_now.suspects.as_slice(), just_now.unreachable.as_slice()),

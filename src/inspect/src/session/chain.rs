@@ -192,7 +192,8 @@ mod tests {
         let crash = &chronicle.episodes[1];
         let lasting =
             Episode { end: None, recovered: None, restored: None, verified: None, ..crash.clone() };
-        let (short, long) = (index.chain(&chronicle, crash), index.chain(&chronicle, &lasting));
+        let short = index.chain(&chronicle, crash);
+        let long = index.chain(&chronicle, &lasting);
         assert!(
             long.len() >= short.len() && long[..short.len()] == short[..],
             "{short:?} {long:?}"

@@ -336,9 +336,14 @@ fn episodes(incidents: &DataFrame, chronicle: &Chronicle) -> Vec<Episode> {
     let floats = |name: &str| -> Vec<Option<f64>> {
         incidents.column(name).and_then(|column| column.f64()).expect(CHECKED).iter().collect()
     };
-    let (faults, detectors) = (ids("fault"), ids("detector"));
-    let (names, kinds, victims) = (texts("name"), texts("kind"), texts("victims"));
-    let (notices, causes, rungs) = (texts("notice"), texts("cause"), texts("rungs"));
+    let faults = ids("fault");
+    let detectors = ids("detector");
+    let names = texts("name");
+    let kinds = texts("kind");
+    let victims = texts("victims");
+    let notices = texts("notice");
+    let causes = texts("cause");
+    let rungs = texts("rungs");
     let [starts, ends, detected, recovered, verified, restored, suffered] = [
         "start_ns",
         "end_ns",
@@ -419,7 +424,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("run");
         hms_results::write(&path, &inputs, &outcome, &Build::default()).unwrap();
-        let (fresh, read) = (Chronicle::of(&inputs, outcome), Chronicle::read(&path).unwrap());
+        let fresh = Chronicle::of(&inputs, outcome);
+        let read = Chronicle::read(&path).unwrap();
         assert!(fresh.trace == read.trace, "the trace");
         assert_eq!(fresh.episodes, read.episodes);
         assert_eq!(fresh.schedule, read.schedule);

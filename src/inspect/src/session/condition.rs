@@ -190,7 +190,11 @@ mod tests {
 
     fn count(chronicle: &Chronicle, truth: &Truth, condition: Condition) -> Vec<NodeId> {
         let found = affected(&chronicle.schedule, &chronicle.places, truth, 3);
-        found.iter().filter(|one| one.condition == condition).map(|one| one.node).collect()
+        found
+            .iter()
+            .filter(|target| target.condition == condition)
+            .map(|target| target.node)
+            .collect()
     }
 
     #[test]

@@ -32,8 +32,8 @@ pub fn flights(simulation: &ClusterSimulation, most: usize) -> Vec<Flight> {
 }
 
 fn share(sent: Instant, due: Instant, now: Instant) -> f32 {
-    let (gone, whole) =
-        (now.saturating_since(sent).as_secs_f64(), due.saturating_since(sent).as_secs_f64());
+    let gone = now.saturating_since(sent).as_secs_f64();
+    let whole = due.saturating_since(sent).as_secs_f64();
     if gone < whole { (gone / whole) as f32 } else { 1.0 }
 }
 

@@ -235,8 +235,8 @@ fn reschedule(
     now: Instant,
 ) -> Result<(), ForkError> {
     let mut schedule = Schedule::clone(&simulation.model.schedule);
-    let same = |one: &ScheduledFault, other: &ScheduledFault| {
-        (one.start, one.end, &one.kind, &one.victims)
+    let same = |fault: &ScheduledFault, other: &ScheduledFault| {
+        (fault.start, fault.end, &fault.kind, &fault.victims)
             == (other.start, other.end, &other.kind, &other.victims)
     };
     let arrivals = |fault: &ScheduledFault| match fault.victims {

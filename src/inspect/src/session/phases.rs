@@ -381,7 +381,7 @@ mod tests {
 
     #[test]
     fn tripling_the_settings_that_a_phase_names_makes_it_longer() {
-        let cases = [
+        let examples = [
             ("", 1, CRASH),
             ("", 1, HANG),
             ("extends = 'full'", 1, CRASH),
@@ -395,7 +395,7 @@ mod tests {
             ("extends = 'kubernetes'\nprobes.liveness = false", 2, HANG),
         ];
         let mut wrong = Vec::new();
-        for (stack, replicas, fault) in cases {
+        for (stack, replicas, fault) in examples {
             let inputs = inputs(stack, replicas, fault);
             let before = phases_of(&inputs);
             assert!(!before.is_empty());

@@ -263,7 +263,8 @@ mod tests {
     fn the_traffic_of_the_clients_adds_up_to_their_requests() {
         let (chronicle, _) = session();
         let total = fixture::run(&fixture::inputs(1)).recorder.total;
-        let (mut calls, mut failed) = (0, 0);
+        let mut calls = 0;
+        let mut failed = 0;
         for row in &chronicle.traffic.unwrap().rows {
             for ((caller, _), counts) in &row.calls {
                 if let hms_machine::CallSource::Load(_) = caller {

@@ -50,7 +50,8 @@ pub(crate) fn run() -> Result<(), LiveError> {
     };
     let run = hms_live::run(&spec, &Program::current()?, &Limits::default(), &mut |_| true)?;
 
-    let (mut recovered, mut opened) = (false, false);
+    let mut recovered = false;
+    let mut opened = false;
     for row in &run.outcome.recorder.trace {
         let TraceKind::Stack { node, record, .. } = row.kind else { continue };
         match record {

@@ -117,7 +117,8 @@ impl Request {
     async fn append_step(&self, entry: Vec<u8>, is_last: bool) -> Result<(), Failed> {
         self.agent.service.apply(&entry);
         let (token, receiver) = self.agent.expect();
-        let (job, entry) = (self.work.job, entry.into());
+        let job = self.work.job;
+        let entry = entry.into();
         self.agent.node.send(&FromAgent::Append { job, token, entry, is_last });
         result(receiver).await.map(drop)
     }
@@ -158,7 +159,8 @@ impl Agent {
     }
 
     async fn respond(self: Arc<Self>, work: Work, own_code: bool) {
-        let (job, request) = (work.job, Request { work, agent: Arc::clone(&self) });
+        let job = work.job;
+        let request = Request { work, agent: Arc::clone(&self) };
         let fails = own_code && stated::goes_wrong(&request);
         let mut response: Answer<'_> =
             if fails { Box::pin(async { Err(Failed) }) } else { self.service.handle(request) };

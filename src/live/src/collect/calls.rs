@@ -136,8 +136,8 @@ impl Collector<'_> {
         outcome: CallOutcome,
     ) -> Option<&mut ServiceTally> {
         let call = self.calls.get_mut(&attempt.call)?;
-        let (service, elsewhere) =
-            (call.service, call.attempts.remove(&attempt.ordinal).unwrap_or_default());
+        let service = call.service;
+        let elsewhere = call.attempts.remove(&attempt.ordinal).unwrap_or_default();
         call.ended.push(attempt.ordinal);
         let own = |reason| Some(Blame::new(service, reason));
         let failure = match outcome {
@@ -163,7 +163,8 @@ impl Collector<'_> {
     }
 
     fn call_ended(&mut self, call: &Call, ending: Ending, blame: Blame, awaited: bool) {
-        let (flow, succeeded) = (Flow::Service(call.service), ending == Ending::Succeeded);
+        let flow = Flow::Service(call.service);
+        let succeeded = ending == Ending::Succeeded;
         match call.source {
             Source::Load { load, is_closed } => {
                 self.recorder.request_ended(load, call.started, self.now, ending, blame, is_closed);

@@ -294,8 +294,9 @@ impl Collector<'_> {
     }
 
     fn used(&mut self, node: NodeId, usage: &Usage) {
-        let (calm, spent, measured) =
-            (self.was_calm(usage.elapsed), &mut self.spent, &mut self.measurements);
+        let calm = self.was_calm(usage.elapsed);
+        let spent = &mut self.spent;
+        let measured = &mut self.measurements;
         if calm {
             for (from, took) in &usage.latencies {
                 measured.latency[self.setup.topology.distance(*from, node) as usize]
@@ -328,7 +329,7 @@ impl Collector<'_> {
             .stack_cpu_by
             .iter_mut()
             .zip(usage.inputs)
-            .for_each(|(sum, own)| *sum += usage.node_cpu * own / inputs.max(1));
+            .for_each(|(sum, handled)| *sum += usage.node_cpu * handled / inputs.max(1));
         measured.inputs += inputs;
         measured.node_cpu += usage.node_cpu.as_secs_f64();
         measured.node_time += usage.elapsed.as_secs_f64();

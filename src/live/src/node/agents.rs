@@ -160,7 +160,8 @@ impl Driver {
             }
             events.send(Event::Agent(id, None)).ok()
         });
-        let (jobs, replicating) = (Jobs::default(), ReplicationProgress::default());
+        let jobs = Jobs::default();
+        let replicating = ReplicationProgress::default();
         self.processes.insert(
             agent,
             Process {
@@ -183,7 +184,8 @@ impl Driver {
         let process = self.process(agent);
         process.has_reported = true;
         process.stop_if_hung();
-        let (now, process) = (self.now(), &self.processes[&agent]);
+        let now = self.now();
+        let process = &self.processes[&agent];
         match message {
             _ if matches!(process.phase, Phase::Ending(_)) => {}
             FromAgent::StartedUp => {

@@ -146,8 +146,8 @@ impl Driver {
         let open = &self.calls[&call];
         let CallSpec { service, trace, content, priority, .. } = *open.machine.spec();
         let id = AttemptId { trace, content, ordinal, call: (self.id, call) };
-        let (left, ping) =
-            (due.saturating_since(now), matches!(open.caller, Caller::Startup { .. }));
+        let left = due.saturating_since(now);
+        let ping = matches!(open.caller, Caller::Startup { .. });
         let request = Request {
             attempt: id,
             agent,
@@ -196,7 +196,8 @@ impl Driver {
     }
 
     pub(super) fn reply_arrives(&mut self, reply: Reply) {
-        let (call, ordinal) = (reply.attempt.call.1, reply.attempt.ordinal);
+        let call = reply.attempt.call.1;
+        let ordinal = reply.attempt.ordinal;
         let Some(attempt) = self.calls.get(&call).and_then(|open| open.machine.under_way(ordinal))
         else {
             return;
@@ -268,7 +269,8 @@ impl Driver {
 
     fn end_call(&mut self, call: u64, body: Option<Blob>, degraded: bool) {
         let Some(Open { machine, caller, .. }) = self.calls.remove(&call) else { return };
-        let (succeeded, awaited) = (body.is_some(), self.awaits(caller));
+        let succeeded = body.is_some();
+        let awaited = self.awaits(caller);
         self.observe(Observation::Call(CallStep::Ended {
             call,
             succeeded,

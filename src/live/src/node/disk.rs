@@ -67,7 +67,8 @@ impl Disk {
         clock: RunClock,
         events: Events,
     ) -> io::Result<Disk> {
-        let (length, space) = (file.metadata()?.len(), rustix::fs::fstatvfs(&file)?);
+        let length = file.metadata()?.len();
+        let space = rustix::fs::fstatvfs(&file)?;
         let capacity = Bytes(length.saturating_add(space.f_bavail.saturating_mul(space.f_frsize)));
         let (writes, queue) = mpsc::channel();
         let mut writer =
@@ -115,8 +116,8 @@ impl Writer {
     fn write(&mut self, writes: Vec<Write>) -> Written {
         writes.iter().for_each(|write| self.unwritten.extend_from_slice(&write.bytes));
         self.dirty |= !self.unwritten.is_empty();
-        let (began, flushed) =
-            (self.clock.now(), self.dirty && writes.iter().any(|write| write.flush));
+        let began = self.clock.now();
+        let flushed = self.dirty && writes.iter().any(|write| write.flush);
         let ok = !self.dirty || self.write_under_faults(flushed).is_ok();
         let thens = writes.into_iter().map(|write| write.then).collect();
         Written { thens, ok, took: self.clock.now() - began, flushed, length: self.length }

@@ -34,7 +34,9 @@ impl Driver {
             Input::Request(request) => (None, Some(request.id)),
             _ => (None, None),
         };
-        let (now, mut effects, mut steps) = (self.now(), Vec::new(), Vec::new());
+        let now = self.now();
+        let mut effects = Vec::new();
+        let mut steps = Vec::new();
         let mut cx = Context::new(
             self.local.monotonic(now),
             self.local.wall(now),

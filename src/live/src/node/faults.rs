@@ -85,7 +85,8 @@ impl Driver {
     /// A crash loop affects each new process. The first process of an agent also meets a hang that
     /// began before it.
     pub(super) fn inject_into_new_process(&mut self, agent: AgentId, start: u64) {
-        let (setup, started) = (Arc::clone(&self.setup), self.processes[&agent].id.started);
+        let setup = Arc::clone(&self.setup);
+        let started = self.processes[&agent].id.started;
         for fault in setup
             .schedule
             .faults

@@ -54,7 +54,8 @@ impl Driver {
     }
 
     pub(super) fn transmit(&mut self, outgoing: Outgoing) {
-        let (now, to) = (self.now(), outgoing.to);
+        let now = self.now();
+        let to = outgoing.to;
         let packet =
             Packet { from: self.id, sent: now, due: now, payload: outgoing.payload.clone() };
         let frame = wire::frame(&packet);

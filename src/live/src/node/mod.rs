@@ -121,7 +121,8 @@ pub(crate) async fn serve(
     let (store, records) = Store::recover(&disk)?;
     parent.write_all(&wire::frame(&Status::default()))?;
     let clock: RunClock = wire::read(&mut parent)?;
-    let (id, now) = (role.node, clock.now());
+    let id = role.node;
+    let now = clock.now();
     let booted = if role.rebooted { now } else { Instant::ZERO };
     let (past, coming): (Vec<_>, Vec<_>) =
         setup.transitions().into_iter().partition(|transition| transition.at < booted);

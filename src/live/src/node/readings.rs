@@ -37,11 +37,10 @@ impl Driver {
     }
 
     fn read_agent(&self, agent: AgentId) -> AgentReading {
-        let (process, idle) = (self.processes.get(&agent), Jobs::default());
-        let (id, jobs) = (
-            process.map(|process| process.child.id()),
-            process.map_or(&idle, |process| &process.jobs),
-        );
+        let process = self.processes.get(&agent);
+        let idle = Jobs::default();
+        let id = process.map(|process| process.child.id());
+        let jobs = process.map_or(&idle, |process| &process.jobs);
         AgentReading {
             agent,
             running: process.is_some(),
@@ -75,7 +74,8 @@ impl Driver {
 
     /// Records what was used up to `at`.
     pub(super) fn report(&mut self, at: Instant) -> Status {
-        let (now, cpu) = (self.now(), process_cpu());
+        let now = self.now();
+        let cpu = process_cpu();
         let (since, before) = std::mem::replace(&mut self.reported, (now, cpu));
         let usage = Usage {
             elapsed: now - since,

@@ -65,7 +65,8 @@ impl Driver {
         let Some(sync) = self.sync(agent) else {
             return self.process(agent).socket.send(&ToAgent::Result { token, body: None });
         };
-        let (now, from) = (self.now(), self.store.entries(agent, Side::Own).len());
+        let now = self.now();
+        let from = self.store.entries(agent, Side::Own).len();
         let deadline = self.process(agent).jobs.busy.get_mut(&job).map_or(Instant::MAX, |job| {
             job.appended.get_or_insert(now);
             job.deadline
@@ -110,7 +111,8 @@ impl Driver {
                 .socket
                 .send(&ToAgent::Result { token: entry.token, body: None });
         }
-        let (token, releasing) = (entry.token, entry.releasing);
+        let token = entry.token;
+        let releasing = entry.releasing;
         self.process(agent).replicating.waiting.push(entry);
         self.acknowledge(agent);
         let newest = self.process(agent).replicating.waiting.last();
@@ -121,8 +123,8 @@ impl Driver {
 
     /// Acknowledges the entries that are replicated, and ends those whose callers have given up.
     fn acknowledge(&mut self, agent: AgentId) {
-        let (now, Replication { replicas, copies, .. }) =
-            (self.now(), self.slots[&agent].replication);
+        let now = self.now();
+        let Replication { replicas, copies, .. } = self.slots[&agent].replication;
         for entry in std::mem::take(&mut self.process(agent).replicating.waiting) {
             let process = self.process(agent);
             let has = |replica: &NodeId| {
@@ -176,11 +178,9 @@ impl Driver {
     /// Ships what state replicas lack, if acknowledgements wait for them: one shipment at a time to
     /// each.
     pub(super) fn continue_replication(&mut self, agent: AgentId) {
-        let (now, rule, all) = (
-            self.now(),
-            self.slots[&agent].replication,
-            self.store.entries(agent, Side::Own).len(),
-        );
+        let now = self.now();
+        let rule = self.slots[&agent].replication;
+        let all = self.store.entries(agent, Side::Own).len();
         for to in rule.replicas.iter().filter(|_| rule.copies > 0) {
             let replicating = &self.processes[&agent].replicating;
             if replicating.confirmed.get(&to) != Some(&all)

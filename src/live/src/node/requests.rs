@@ -94,7 +94,8 @@ pub(super) struct Job {
 
 impl Job {
     fn new(work: Work, priority: Priority, arrived: Instant, left: Duration) -> Job {
-        let (deadline, origin) = (arrived.saturating_add(left), Origin::Callee);
+        let deadline = arrived.saturating_add(left);
+        let origin = Origin::Callee;
         Job {
             work,
             priority,
@@ -119,7 +120,8 @@ impl Driver {
         let Some(process) = self.processes.get(&agent).filter(|process| process.is_ready()) else {
             return Some(Reason::NotReady);
         };
-        let (service, jobs) = (self.setup.service(agent), &process.jobs);
+        let service = self.setup.service(agent);
+        let jobs = &process.jobs;
         (jobs.busy_workers() >= service.workers as usize
             && jobs.waiting.len() >= service.queue as usize)
             .then_some(Reason::QueueFull)
@@ -140,7 +142,8 @@ impl Driver {
             None if ping => return self.reply(&job, Reply::empty(attempt, CallOutcome::Ok)),
             Some(_) | None => {}
         }
-        let (id, jobs) = (RequestId(job.work.job), &self.processes[&agent].jobs);
+        let id = RequestId(job.work.job);
+        let jobs = &self.processes[&agent].jobs;
         let decision = self.feed(Input::Request(hms_machine::Request {
             id,
             agent,
@@ -156,7 +159,8 @@ impl Driver {
             self.usage.shed += 1;
             decision.reason.unwrap_or(Reason::Unstated)
         } else if let Some(reason) = self.obstacle(agent) {
-            let (outcome, none) = (CallOutcome::Refused, Duration::ZERO);
+            let outcome = CallOutcome::Refused;
+            let none = Duration::ZERO;
             self.inputs.push_back(Input::RequestEnded {
                 request: id,
                 agent,
@@ -209,7 +213,8 @@ impl Driver {
 
     /// Gives waiting requests to free workers.
     fn dispatch(&mut self, agent: AgentId) {
-        let (now, workers) = (self.now(), self.setup.service(agent).workers as usize);
+        let now = self.now();
+        let workers = self.setup.service(agent).workers as usize;
         while self.process(agent).jobs.busy_workers() < workers {
             let process = self.process(agent);
             let Some(job) = process.jobs.waiting.pop_front() else { return };
@@ -229,7 +234,8 @@ impl Driver {
 
     /// Gives the worker of a request that waits for state replicas to the next request.
     pub(super) fn release_worker(&mut self, agent: AgentId, job: u64) {
-        let (now, jobs) = (self.now(), &mut self.process(agent).jobs);
+        let now = self.now();
+        let jobs = &mut self.process(agent).jobs;
         let Some(job) = jobs.busy.get_mut(&job) else { return };
         job.released = Some(now);
         jobs.released += 1;
@@ -244,7 +250,8 @@ impl Driver {
         call: usize,
         body: Blob,
     ) {
-        let (now, call) = (self.now(), self.setup.service(agent).operations[0].calls[call].clone());
+        let now = self.now();
+        let call = self.setup.service(agent).operations[0].calls[call].clone();
         let abandoned = self.setup.service(agent).server.when_abandoned();
         let process = self.process(agent);
         let Some(job) = process.jobs.busy.get_mut(&number) else {
@@ -294,7 +301,8 @@ impl Driver {
         body: Option<Blob>,
         cpu: Duration,
     ) {
-        let (jobs, ok) = (&mut self.process(agent).jobs, body.is_some());
+        let jobs = &mut self.process(agent).jobs;
+        let ok = body.is_some();
         let Some(job) = jobs.busy.remove(&job) else { return };
         jobs.released -= usize::from(job.released.is_some());
         if job.work.probe {
@@ -328,7 +336,8 @@ impl Driver {
         response: Option<(Blob, Duration)>,
     ) {
         let now = self.now();
-        let (taken, appended) = (job.taken.unwrap_or(now), job.appended.unwrap_or(now));
+        let taken = job.taken.unwrap_or(now);
+        let appended = job.appended.unwrap_or(now);
         let called = job.called.unwrap_or(now).min(appended);
         let stages = [taken - job.arrived, called - taken, appended - called, now - appended];
         let (body, cpu) = response.unzip();
@@ -341,7 +350,8 @@ impl Driver {
                 cpu,
             },
         ));
-        let (request, held) = (RequestId(job.work.job), now - job.arrived);
+        let request = RequestId(job.work.job);
+        let held = now - job.arrived;
         self.without_worker.extend(job.released.map(|at| (request.0, now - at)));
         self.inputs.push_back(Input::RequestEnded {
             request,
@@ -351,7 +361,8 @@ impl Driver {
             elapsed: held,
         });
         if outcome != CallOutcome::TimedOut {
-            let (Job { origin, degraded, .. }, body) = (job, body.unwrap_or_default());
+            let Job { origin, degraded, .. } = job;
+            let body = body.unwrap_or_default();
             self.reply(
                 job,
                 Reply {

@@ -72,7 +72,8 @@ impl Driver {
     /// Continues with what was offered, asks again, or gives up.
     pub(super) fn fetch_overdue(&mut self, agent: AgentId, round: u32) {
         let Phase::Fetching(fetching) = &self.processes[&agent].phase else { return };
-        let (replicas, any_will_do) = (fetching.replicas, fetching.replicas.quorum() == 1);
+        let replicas = fetching.replicas;
+        let any_will_do = fetching.replicas.quorum() == 1;
         match fetching.best() {
             Some((from, piece)) if any_will_do => self.install(agent, from, Some(piece)),
             _ if replicas.is_empty() || (any_will_do && round >= FETCH_ROUNDS) => {
@@ -94,7 +95,8 @@ impl Driver {
     pub(super) fn offered(&mut self, agent: AgentId, from: NodeId, piece: Option<Piece>) {
         let Phase::Fetching(fetching) = &mut self.process(agent).phase else { return };
         fetching.offers.insert(from, piece);
-        let (responses, quorum) = (fetching.offers.len(), fetching.replicas.quorum());
+        let responses = fetching.offers.len();
+        let quorum = fetching.replicas.quorum();
         let all = responses == fetching.replicas.len();
         match fetching.best() {
             Some((from, piece)) if all || (quorum > 1 && responses >= quorum) => {
@@ -125,8 +127,8 @@ impl Driver {
         if !ok {
             return self.process(agent).end(Exit::Abnormal);
         }
-        let (process, journal) =
-            (&self.processes[&agent], &self.store.journals[&(agent, Side::Own)]);
+        let process = &self.processes[&agent];
+        let journal = &self.store.journals[&(agent, Side::Own)];
         let (position, snapshot) = journal
             .checkpoints
             .get(usize::from(process.source == StateSource::Previous))

@@ -83,7 +83,8 @@ pub(super) enum Receipt {
 impl Store {
     /// The state of agents, and the records of the stack.
     pub(super) fn recover(file: &File) -> io::Result<(Store, Vec<Vec<u8>>)> {
-        let (mut store, mut records) = (Store::default(), Vec::<Vec<u8>>::new());
+        let mut store = Store::default();
+        let mut records = Vec::<Vec<u8>>::new();
         let bytes = content(file)?;
         let mut rest = &bytes[..];
         while let Some(stored) = wire::take(&mut rest)? {

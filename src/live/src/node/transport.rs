@@ -156,8 +156,10 @@ mod tests {
     #[tokio::test]
     async fn only_packets_with_the_secret_of_the_run_are_taken() {
         let any = (Ipv4Addr::LOCALHOST, 0);
-        let (udp, tcp) = (net::UdpSocket::bind(any).unwrap(), net::TcpListener::bind(any).unwrap());
-        let (datagrams, streams) = (udp.local_addr().unwrap(), tcp.local_addr().unwrap());
+        let udp = net::UdpSocket::bind(any).unwrap();
+        let tcp = net::TcpListener::bind(any).unwrap();
+        let datagrams = udp.local_addr().unwrap();
+        let streams = tcp.local_addr().unwrap();
         let ports = vec![Ports { udp: datagrams.port(), tcp: streams.port() }];
         let (events, mut inbox) = mpsc::unbounded_channel();
         let mut transport =

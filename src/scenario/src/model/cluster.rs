@@ -40,7 +40,8 @@ impl Cluster {
 
     /// From when until when a host is off because it has not joined, or has left.
     pub fn absences(&self, node: NodeId) -> Vec<std::ops::Range<Instant>> {
-        let (mut absences, mut since) = (Vec::new(), None);
+        let mut absences = Vec::new();
+        let mut since = None;
         for change in self.changes.iter().filter(|change| change.node == node) {
             match change.to {
                 Membership::Member => {

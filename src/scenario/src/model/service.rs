@@ -164,7 +164,7 @@ impl Operation {
     /// Its calls in groups that follow each other: those of one stage, or a single call without a
     /// stage.
     pub fn stages(&self) -> impl Iterator<Item = &[Call]> {
-        self.calls.chunk_by(|one, next| one.stage.is_some() && one.stage == next.stage)
+        self.calls.chunk_by(|call, next| call.stage.is_some() && call.stage == next.stage)
     }
 }
 

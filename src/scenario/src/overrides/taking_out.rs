@@ -114,7 +114,8 @@ pub(super) fn too_late(before: &Item, after: &Item) -> Vec<Vec<Step>> {
     for load in 0..loads(before).min(loads(after)) {
         let steps =
             |root: &Item| root.get("load")?.get(load)?.get("arrivals")?.get("steps").cloned();
-        let (before, after) = (steps(before), steps(after));
+        let before = steps(before);
+        let after = steps(after);
         look(
             vec![key("load"), Step::Index(load), key("arrivals"), key("steps")],
             before.as_ref().zip(after.as_ref()),

@@ -63,7 +63,8 @@ impl Resolver<'_> {
     fn steps(&mut self, steps: &[file::RateStep], place: &Place) -> model::Arrivals {
         self.some_rate(steps.iter().map(|step| step.rate), place);
         for (index, pair) in steps.windows(2).enumerate() {
-            let (before, step) = (&pair[0], &pair[1]);
+            let before = &pair[0];
+            let step = &pair[1];
             if step.at <= before.at {
                 let problem = Problem::new(
                     "",

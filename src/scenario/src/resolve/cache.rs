@@ -99,7 +99,9 @@ pub(super) fn complete(scenario: &mut Scenario) {
                 cache.warm_share = cache.hit_rate(lookups[index]);
             }
             let mut operations = std::mem::take(&mut scenario.services[index].operations);
-            for calls in operations.iter_mut().flat_map(|own| own.calls.chunk_by_mut(is_read)) {
+            for calls in
+                operations.iter_mut().flat_map(|operation| operation.calls.chunk_by_mut(is_read))
+            {
                 let [lookup, fill] = calls else { continue };
                 let cache = scenario.services[lookup.service.index()].look_aside;
                 let misses = cache.map_or(1.0, |cache| 1.0 - cache.warm_share);

@@ -233,7 +233,8 @@ impl Resolver<'_> {
                         spot: Spot,
                         key: &'static str| {
             if let Some(other) = names.insert(name.to_owned(), spot) {
-                let (one, two) = (other.kind(), spot.kind());
+                let one = other.kind();
+                let two = spot.kind();
                 let two =
                     if one == two { two.replacen("a ", "another ", 1) } else { two.to_owned() };
                 let problem =
@@ -379,7 +380,8 @@ impl Resolver<'_> {
         );
         let quantum = quantum.unwrap_or_else(defaults::quantum);
         self.positive(quantum, &place.key("quantum"));
-        let (clock_place, disk_place) = (place.key("clock"), place.key("disk"));
+        let clock_place = place.key("clock");
+        let disk_place = place.key("disk");
         model::Host {
             name: name.to_owned(),
             rack,

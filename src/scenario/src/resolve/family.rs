@@ -73,8 +73,9 @@ impl Resolver<'_> {
     pub(super) fn service_ranges(&mut self, index: usize, service: &file::Service) -> StatedRanges {
         let place = Place::default().key("service").index(index);
         let durations = |ends: [Time; 2]| ends.map(|end| end.0);
-        let shares_work =
-            |at: &usize| service.operation.get(*at).is_none_or(|own| own.work.is_none());
+        let shares_work = |at: &usize| {
+            service.operation.get(*at).is_none_or(|operation| operation.work.is_none())
+        };
         let ranges = ServiceRanges {
             service: index,
             workers: self.range(&service.workers, &place.key("workers")),
@@ -128,7 +129,7 @@ impl Resolver<'_> {
             self.blame(&place.key("slowest"), Problem::new("", message).help("correct `requests`"));
         }
         let mut slowest: Vec<Duration> = slowest.into_iter().map(|time| time.0).collect();
-        slowest.sort_unstable_by(|one, other| other.cmp(one));
+        slowest.sort_unstable_by(|left, right| right.cmp(left));
         model::TracedCalls { requests, slowest }
     }
 

@@ -1,27 +1,27 @@
 //! Cycles in a directed graph.
 
-/// A cycle, as the nodes on it in order, or `None` if there is none. `edges[from]` lists where the
-/// edges of a node lead.
-pub(super) fn cycle(edges: &[Vec<usize>]) -> Option<Vec<usize>> {
-    // Kahn 1962: nodes to which no edge leads are taken away until none is left, or a cycle is.
-    let mut incoming = vec![0_usize; edges.len()];
-    edges.iter().flatten().for_each(|to| incoming[*to] += 1);
-    let mut free: Vec<usize> = (0..edges.len()).filter(|node| incoming[*node] == 0).collect();
-    let mut left = vec![true; edges.len()];
+/// A cycle, as the nodes on it in order, or `None` if there is none. `arrows[from]` lists where the
+/// arrows of a node lead.
+pub(super) fn cycle(arrows: &[Vec<usize>]) -> Option<Vec<usize>> {
+    // Kahn 1962: nodes to which no arrow leads are taken away until none is left, or a cycle is.
+    let mut incoming = vec![0_usize; arrows.len()];
+    arrows.iter().flatten().for_each(|to| incoming[*to] += 1);
+    let mut free: Vec<usize> = (0..arrows.len()).filter(|node| incoming[*node] == 0).collect();
+    let mut left = vec![true; arrows.len()];
     while let Some(node) = free.pop() {
         left[node] = false;
-        for to in &edges[node] {
+        for to in &arrows[node] {
             incoming[*to] -= 1;
             if incoming[*to] == 0 {
                 free.push(*to);
             }
         }
     }
-    // Every node that is left has an edge from another one that is left: walking backwards must
+    // Every node that is left has an arrow from another one that is left: walking backwards must
     // come round.
     let start = left.iter().position(|left| *left)?;
     let before =
-        |node: usize| (0..edges.len()).find(|from| left[*from] && edges[*from].contains(&node));
+        |node: usize| (0..arrows.len()).find(|from| left[*from] && arrows[*from].contains(&node));
     let mut walked = vec![start];
     loop {
         let previous = before(*walked.last()?)?;

@@ -91,7 +91,8 @@ impl Resolver<'_> {
     /// Reports a load whose requests alone are more than the events that the run may have. A small
     /// budget is left to the run, which then fails in seconds and with figures.
     fn feasible(&mut self, arrivals: &model::Arrivals, place: &Place) {
-        let (expected, most) = (arrivals.expected(self.duration), self.events_max as f64);
+        let expected = arrivals.expected(self.duration);
+        let most = self.events_max as f64;
         if expected.is_nan() || expected <= most.max(HOPELESS) {
             return;
         }

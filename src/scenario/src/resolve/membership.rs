@@ -29,7 +29,8 @@ impl Resolver<'_> {
         let leaves = leaves.map(|(index, leave)| {
             (place.key("leave").index(index), &leave.nodes, leave.at, Some(leave.drain))
         });
-        let (mut changes, mut count) = (Vec::new(), 0);
+        let mut changes = Vec::new();
+        let mut count = 0;
         for (place, nodes, at, drain) in joins.chain(leaves) {
             let nodes = self.nodes(nodes, &place.key("nodes"));
             count += nodes.len();
@@ -75,7 +76,8 @@ impl Resolver<'_> {
         cluster: &Cluster,
         place: &Place,
     ) -> Vec<NodeId> {
-        let (nodes, absent) = (self.nodes(references, place), cluster.absent_at_first());
+        let nodes = self.nodes(references, place);
+        let absent = cluster.absent_at_first();
         if let Some(node) = nodes.iter().find(|node| absent.contains(node)) {
             let problem = Problem::new(
                 "",

@@ -99,10 +99,12 @@ pub(crate) fn resolve(
     let run = resolver.run(run, &root.key("run"));
     let cluster = resolver.cluster(cluster, &root.key("cluster"));
     let network = resolver.network(network, &cluster, &root.key("network"));
-    let service_ranges =
-        (0..).zip(&service).map(|(index, own)| resolver.service_ranges(index, own)).collect();
+    let service_ranges = (0..)
+        .zip(&service)
+        .map(|(index, service)| resolver.service_ranges(index, service))
+        .collect();
     let load_ranges =
-        (0..).zip(&load).filter_map(|(index, own)| resolver.load_ranges(index, own)).collect();
+        (0..).zip(&load).filter_map(|(index, load)| resolver.load_ranges(index, load)).collect();
     let services = resolver.services(service, &cluster, &root.key("service"));
     let loads = resolver.loads(load, &root.key("load"));
     let faults = resolver.faults(fault, &services, &root.key("fault"));

@@ -138,7 +138,8 @@ impl Resolver<'_> {
                     );
                     return None;
                 }
-                let (fallback, names) = (fallback.as_deref(), names.as_deref());
+                let fallback = fallback.as_deref();
+                let names = names.as_deref();
                 let source = Source {
                     file: &file,
                     fallback,

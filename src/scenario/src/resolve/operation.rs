@@ -32,7 +32,9 @@ impl Stated {
         let operations = || service.operation.iter();
         Stated {
             names: operations().map(|operation| operation.name.clone()).collect(),
-            states_idempotence: operations().map(|one| one.idempotent.is_some()).collect(),
+            states_idempotence: operations()
+                .map(|operation| operation.idempotent.is_some())
+                .collect(),
             idempotent: operations().map(file::Operation::is_idempotent).collect(),
         }
     }

@@ -82,15 +82,15 @@ impl Resolver<'_> {
         }
     }
 
-    /// Reports a cycle among the edges that lead from each service to others. An edge is a name and
+    /// Reports a cycle among the arrows that lead from each service to others. An arrow is a name and
     /// the place where it stands.
     fn acyclic(&mut self, message: &str, named: &[Vec<(String, Place)>]) {
         let position = |name: &String| self.services.iter().position(|known| known == name);
-        let edges: Vec<Vec<usize>> = named
+        let arrows: Vec<Vec<usize>> = named
             .iter()
-            .map(|edges| edges.iter().filter_map(|(name, _)| position(name)).collect())
+            .map(|arrows| arrows.iter().filter_map(|(name, _)| position(name)).collect())
             .collect();
-        let Some(cycle) = graph::cycle(&edges) else { return };
+        let Some(cycle) = graph::cycle(&arrows) else { return };
         let names: Vec<&str> = cycle
             .iter()
             .chain(cycle.first())
@@ -101,7 +101,7 @@ impl Resolver<'_> {
         let (_, place) = named[cycle[0]]
             .iter()
             .find(|(name, _)| name == names[1])
-            .expect("a cycle consists of edges");
+            .expect("a cycle consists of arrows");
         self.blame(place, problem);
     }
 

@@ -36,7 +36,8 @@ impl Resolver<'_> {
         );
         let end =
             Time(Duration::from_nanos_f64(self.duration.as_nanos() as f64 * defaults::SWARM_UNTIL));
-        let (from, until) = (from.unwrap_or(Time(self.warmup)), until.unwrap_or(end));
+        let from = from.unwrap_or(Time(self.warmup));
+        let until = until.unwrap_or(end);
         if until.0 > self.duration {
             let problem = Problem::new(
                 "",

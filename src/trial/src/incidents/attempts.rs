@@ -9,7 +9,7 @@ use super::{Evidence, Incident};
 /// Share of attempts on affected agents that may fail without a sign of a fault.
 const FAILING_MAX: f64 = 0.01;
 
-/// Buckets that are looked at.
+/// The number of buckets over which that share is taken.
 const WINDOW: u64 = REACH.as_nanos() / BUCKET.as_nanos();
 
 /// The agents and services whose attempts count.
@@ -18,7 +18,7 @@ pub(super) struct Scope {
     agents: Vec<bool>,
     /// Indexed by `ServiceId`: all agents of the service are affected.
     services: Vec<bool>,
-    /// Indexed by `AgentId`: whether those that the network lost count. Only a network fault can
+    /// Indexed by `AgentId`: whether attempts that the network lost count. Only a network fault can
     /// cause them, unless the agent was moved to where the network loses them.
     lost: Vec<bool>,
 }
@@ -58,7 +58,9 @@ impl Scope {
             .iter()
             .take_while(|row| row.bucket < bucket + WINDOW)
             .filter(|row| self.holds(row));
-        let (mut succeeded, mut failed, mut first) = (0.0, 0.0, None);
+        let mut succeeded = 0.0;
+        let mut failed = 0.0;
+        let mut first = None;
         for row in rows {
             let counts = row.agent.is_none_or(|agent| self.lost[agent.index()]);
             let bad = if counts { row.failed } else { row.failed - row.lost };

@@ -26,6 +26,7 @@ const HARMLESS: f64 = 0.01;
 /// Bytes a second below which a throttled link has an effect (see `first_effect`).
 const THROTTLED: u64 = 3_000_000;
 /// In a large cluster, only about this many hosts are tried as the one that reaches a majority.
+/// Chosen by hand, so that the time does not grow with the square of the hosts.
 const HOSTS_TRIED: usize = 64;
 
 /// The times of a run with an injected outage of a service, or without a majority of the hosts.
@@ -37,10 +38,12 @@ impl Blockers {
     pub fn new(cluster: &Cluster, outcome: &Outcome) -> Self {
         let hosts = || (0..cluster.hosts.len()).map(NodeId::from_index);
         let absences: Vec<_> = hosts().map(|host| cluster.absences(host)).collect();
-        let (mut stopped, mut outages, mut link_faults) =
-            (BTreeSet::new(), BTreeSet::new(), BTreeMap::new());
-        let (mut periods, mut since) = (Vec::new(), None);
-        for rows in outcome.recorder.trace.chunk_by(|one, next| one.at == next.at) {
+        let mut stopped = BTreeSet::new();
+        let mut outages = BTreeSet::new();
+        let mut link_faults = BTreeMap::new();
+        let mut periods = Vec::new();
+        let mut since = None;
+        for rows in outcome.recorder.trace.chunk_by(|row, next| row.at == next.at) {
             let mut has_changed = false;
             for row in rows {
                 has_changed |= match row.kind {
@@ -69,8 +72,8 @@ impl Blockers {
                 !absences[host.index()].iter().any(|absence| absence.contains(&now))
             });
             let working: Vec<_> = members.clone().filter(|host| !stopped.contains(host)).collect();
-            let is_linked = |one, other| {
-                !link_faults.values().any(|fails| fails(one, other) || fails(other, one))
+            let is_linked = |host, peer| {
+                !link_faults.values().any(|fails| fails(host, peer) || fails(peer, host))
             };
             if outages.is_empty() && has_majority(&working, members.count(), is_linked) {
                 periods.extend(since.take().map(|since| since..now));
@@ -132,5 +135,5 @@ fn has_majority(
 ) -> bool {
     // An odd step does not skip a side that has every second host.
     let mut tried = working.iter().step_by((working.len() / HOSTS_TRIED) | 1);
-    tried.any(|one| 2 * working.iter().filter(|other| is_linked(*one, **other)).count() > members)
+    tried.any(|host| 2 * working.iter().filter(|peer| is_linked(*host, **peer)).count() > members)
 }

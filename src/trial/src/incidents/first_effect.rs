@@ -33,35 +33,38 @@ use super::attempts::Scope;
 use super::detection::HERD_EFFECTS;
 use super::{Evidence, Incident};
 
-/// Share of a resource that a leak has to take.
-const LEAKED: f64 = 0.01;
+// These thresholds define when a fault shows, so a change moves the times to detect. All but the
+// factor of disks were chosen by hand.
+
+/// A leak shows when it has taken this share of its resource.
+const LEAKED_SHARE_MIN: f64 = 0.01;
 /// File handles of an agent.
 const HANDLES: f64 = 1024.0;
-/// What a clock has to be off.
-const CLOCK: Duration = Duration::from_millis(10);
+/// A clock that is wrong by less counts as healthy.
+const CLOCK_ERROR_MIN: Duration = Duration::from_millis(10);
 /// Healthy disks differ by this factor.
-const DISK: f64 = 1.6;
-/// What messages have to take longer on average, ns.
-const DELAY: f64 = 500_000.0;
+const HEALTHY_DISK_FACTOR: f64 = 1.6;
+/// The least mean delay of messages or calls that shows.
+const DELAY_NANOS_MIN: f64 = 500_000.0;
 /// Bytes of a full frame of Ethernet.
-const FRAME: f64 = 1_500.0;
+const FRAME_BYTES: f64 = 1_500.0;
 /// Pauses up to this length are not failures.
-const PAUSE: Duration = Duration::from_millis(500);
+const HARMLESS_PAUSE: Duration = Duration::from_millis(500);
 
-/// The first effect of the fault.
+/// When the fault began to show; `None` if it never did.
 pub(super) fn first_effect(
     incident: &Incident,
     fault: &ScheduledFault,
     evidence: &Evidence<'_>,
 ) -> Option<Instant> {
-    // Whether a crash had anything left to bring down, `known` says.
+    // A crash of hosts that are down counts too, unless they were suspected already (`known`).
     let crash = matches!(fault.kind, FaultKind::Crash { .. });
     let start = if crash { incident.start } else { incident.present? };
     let after = |seconds: f64| {
         let at = start.saturating_add(Duration::from_secs_f64(seconds));
         incident.end.is_none_or(|end| at <= end).then_some(at)
     };
-    let long = incident.end.is_none_or(|end| end - start > PAUSE);
+    let is_long = incident.end.is_none_or(|end| end - start > HARMLESS_PAUSE);
     let at_once = |holds: bool| holds.then_some(start);
     match &fault.kind {
         FaultKind::MemoryLeak { rate } => {
@@ -69,38 +72,43 @@ pub(super) fn first_effect(
                 incident.affected.iter().map(|agent| evidence.places.agents[agent.index()].node);
             let memory =
                 hosts.map(|node| evidence.scenario.cluster.hosts[node.index()].memory.0).min()?;
-            after(LEAKED * memory as f64 / (rate.0 as f64).max(1.0))
+            after(LEAKED_SHARE_MIN * memory as f64 / (rate.0 as f64).max(1.0))
         }
-        FaultKind::HandleLeak { rate } => after(LEAKED * HANDLES / rate),
-        FaultKind::ClockDrift { ppm } => after(CLOCK.as_secs_f64() / (ppm.abs() * 1e-6)),
-        FaultKind::ClockStep { .. } => at_once(clock_off(fault, evidence) >= CLOCK),
-        FaultKind::ClockStrobe { by, .. } => at_once(*by >= CLOCK),
+        FaultKind::HandleLeak { rate } => after(LEAKED_SHARE_MIN * HANDLES / rate),
+        FaultKind::ClockDrift { ppm } => after(CLOCK_ERROR_MIN.as_secs_f64() / (ppm.abs() * 1e-6)),
+        FaultKind::ClockStep { .. } => at_once(clock_error(fault, evidence) >= CLOCK_ERROR_MIN),
+        FaultKind::ClockStrobe { by, .. } => at_once(*by >= CLOCK_ERROR_MIN),
         // Hosts and agents work as before.
         FaultKind::Stack(_)
         | FaultKind::SlowStart { .. }
         | FaultKind::SlowCheck { .. }
         | FaultKind::Drain => None,
-        FaultKind::Pause => at_once(long && !incident.known),
-        FaultKind::Link(LinkFault::Clog) => at_once(long),
+        FaultKind::Pause => at_once(is_long && !incident.known),
+        FaultKind::Link(LinkFault::Clog) => at_once(is_long),
         FaultKind::Disk(DiskFailure::Stall) => {
             let stalled = first_operation(fault, start, evidence, |_| true)?;
-            incident.end.is_none_or(|end| end.saturating_since(stalled) > PAUSE).then_some(stalled)
+            incident
+                .end
+                .is_none_or(|end| end.saturating_since(stalled) > HARMLESS_PAUSE)
+                .then_some(stalled)
         }
         FaultKind::Disk(DiskFailure::BitFlips { .. } | DiskFailure::Misdirected { .. }) => None,
         FaultKind::Disk(DiskFailure::Full | DiskFailure::Errors { .. }) => {
             first_operation(fault, start, evidence, |row| row.failed)
         }
         FaultKind::Change(_) => None,
-        FaultKind::SlowDisk { factor } if *factor <= DISK => None,
+        FaultKind::SlowDisk { factor } if *factor <= HEALTHY_DISK_FACTOR => None,
         FaultKind::SlowDisk { .. } => first_operation(fault, start, evidence, |_| true),
         FaultKind::SlowNic { delay } | FaultKind::Link(LinkFault::Latency { delay }) => {
-            at_once(delay.mean() >= DELAY)
+            at_once(delay.mean() >= DELAY_NANOS_MIN)
         }
         FaultKind::Link(LinkFault::Throttle { bandwidth }) => {
-            at_once(FRAME / (*bandwidth).max(1) as f64 * 1e9 >= DELAY)
+            at_once(FRAME_BYTES / (*bandwidth).max(1) as f64 * 1e9 >= DELAY_NANOS_MIN)
         }
-        FaultKind::Regression { .. } => at_once(true),
-        FaultKind::Delay { delay, share, .. } => at_once(delay.mean() * share.get() >= DELAY),
+        FaultKind::Regression { .. } => Some(start),
+        FaultKind::Delay { delay, share, .. } => {
+            at_once(delay.mean() * share.get() >= DELAY_NANOS_MIN)
+        }
         FaultKind::Gray { .. }
         | FaultKind::Errors { .. }
         | FaultKind::Outage { .. }
@@ -129,33 +137,33 @@ pub(super) fn first_effect(
     }
 }
 
-/// When a disk that the fault affects had to do the first such thing while it lasted.
+/// The first operation that `counts` on an affected disk while the fault lasted.
 fn first_operation(
     fault: &ScheduledFault,
     start: Instant,
     evidence: &Evidence<'_>,
-    such: impl Fn(&Hindered) -> bool,
+    counts: impl Fn(&Hindered) -> bool,
 ) -> Option<Instant> {
     let Victims::Nodes(nodes) = &fault.victims else { return None };
     let lasts = |at: Instant| at >= start && fault.end.is_none_or(|end| at <= end);
     let mut rows =
         evidence.hindered.iter().filter(|row| lasts(row.at) && nodes.contains(&row.node));
-    rows.find(|row| such(row)).map(|row| row.at)
+    rows.find(|row| counts(row)).map(|row| row.at)
 }
 
-/// How far the clocks that the fault sets are off afterwards by it and by those before it; drift
-/// aside.
-fn clock_off(fault: &ScheduledFault, evidence: &Evidence<'_>) -> Duration {
-    let before = evidence.schedule.faults.iter().filter(|other| other.victims == fault.victims);
-    let steps =
-        before.filter(|other| (other.start, other.id) <= (fault.start, fault.id)).map(|other| {
-            match &other.kind {
-                FaultKind::ClockStep { by, forward: true } => by.as_nanos() as i128,
-                FaultKind::ClockStep { by, forward: false } => -(by.as_nanos() as i128),
-                _ => 0,
-            }
-        });
-    Duration::from_nanos(u64::try_from(steps.sum::<i128>().unsigned_abs()).unwrap_or(u64::MAX))
+/// How wrong the affected clocks are after this step and the earlier ones, without drift.
+fn clock_error(fault: &ScheduledFault, evidence: &Evidence<'_>) -> Duration {
+    let mut nanos = 0_i128;
+    for step in &evidence.schedule.faults {
+        if let FaultKind::ClockStep { by, forward } = step.kind
+            && step.victims == fault.victims
+            && (step.start, step.id) <= (fault.start, fault.id)
+        {
+            let size = i128::from(by.as_nanos());
+            nanos += if forward { size } else { -size };
+        }
+    }
+    Duration::from_nanos(u64::try_from(nanos.unsigned_abs()).unwrap_or(u64::MAX))
 }
 
 /// The tenth of a second with the first failure of the first second in which too many attempts fail

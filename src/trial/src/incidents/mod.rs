@@ -56,7 +56,7 @@ pub struct Incident {
     pub name: String,
     /// Kind of fault, as in a scenario file.
     pub kind: &'static str,
-    /// What is promised of faults of this kind.
+    /// Which targets of the scorecard apply to faults of this kind.
     pub promise: Promise,
     /// Its target, as text.
     pub victims: String,
@@ -106,7 +106,7 @@ pub struct Incident {
     /// When the success rate of clients, or of callers of an affected service, first fell below its
     /// level before the fault; `None` if it never did.
     pub suffered: Option<Instant>,
-    /// For how long some of them were not, to the end of the run if they never were again.
+    /// For how long that rate stayed below its level; to the end of the run if it never returned.
     pub suffering: Duration,
     /// When it was mitigated: from then on, clients and all direct or indirect callers of an
     /// affected service keep the success rate that they had before the fault. Requests that a
@@ -121,10 +121,9 @@ pub struct Incident {
     /// Whether capacity remained when the fault was detected: some host that worked had memory for
     /// the largest agent that was down.
     pub possible: bool,
-    /// When, at the first detection or later, the state of the last of the agents that were down
-    /// came within reach: its own host worked again, or as many of the hosts that keep its state as
-    /// a start elsewhere has to ask (a quorum, where acknowledgements wait for one). `None`: of
-    /// some it never did.
+    /// When the stored state of every downed agent could be read again; at the first detection at
+    /// the earliest. It can be read if the agent's own host works, or enough of the hosts that keep
+    /// a copy (a quorum, where acknowledgements wait for one). `None` if that never happened.
     pub reachable: Option<Instant>,
     /// What the stack did about affected agents from the beginning of the fault until service was
     /// restored and every agent served again.
@@ -139,9 +138,10 @@ pub struct Incident {
 pub fn fault_label<'a>(name: &'a str, kind: &'a str) -> &'a str {
     // Without a name, rules are numbered, and the faults of a swarm are marked as such.
     let numbered = name.strip_prefix(kind).and_then(|rest| rest.strip_prefix('-'));
-    let made = numbered.is_some_and(|rest| rest.bytes().all(|letter| letter.is_ascii_digit()))
+    let is_generated = numbered
+        .is_some_and(|rest| rest.bytes().all(|letter| letter.is_ascii_digit()))
         || name.starts_with("swarm/");
-    if made || name.is_empty() { kind } else { name }
+    if is_generated || name.is_empty() { kind } else { name }
 }
 
 impl Incident {
@@ -167,19 +167,19 @@ impl Incident {
     /// From the first detection until service was restored; where the state of what was down was
     /// out of reach then, from when it was back ([`Incident::reachable`]).
     pub fn service_recovery(&self) -> Option<Duration> {
-        Some(self.restored?.saturating_since(self.since()?))
+        Some(self.restored?.saturating_since(self.restorable_from()?))
     }
 
     /// A lower bound on the time to mitigate, given the detection: from there until
     /// [`Incident::restored_at_best`]. An undetected fault counts from its beginning.
     pub fn service_recovery_bound(&self) -> Duration {
         let until = self.restored_at_best.min(self.restored.unwrap_or(Instant::MAX));
-        until.saturating_since(self.since().unwrap_or(self.start))
+        until.saturating_since(self.restorable_from().unwrap_or(self.start))
     }
 
-    /// From when on service could be restored: the first detection, where state was within reach or
-    /// service was restored without.
-    fn since(&self) -> Option<Instant> {
+    /// From when service could be restored: the first detection, or the return of the stored state
+    /// if service had to wait for that.
+    fn restorable_from(&self) -> Option<Instant> {
         let detected = self.detected?;
         let reachable = self
             .reachable
@@ -220,7 +220,7 @@ struct Truth<'a> {
     down: Down,
 }
 
-/// From what incidents are joined.
+/// The inputs and records of a run from which its incidents are found.
 pub(crate) struct Evidence<'a> {
     pub(crate) scenario: &'a Scenario,
     pub(crate) schedule: &'a Schedule,
@@ -248,6 +248,21 @@ pub(crate) struct Evidence<'a> {
 
 /// Joins every fault of the schedule, and finds the outages of clients.
 pub(crate) fn join(evidence: &Evidence<'_>) -> (Vec<Incident>, Vec<Outage>) {
+    let mut incidents = follow_trace(evidence);
+    let outages = outage::find(evidence, &mut incidents);
+    for incident in &mut incidents {
+        let fault = evidence.schedule.get(incident.fault);
+        incident.shown = first_effect::first_effect(incident, fault, evidence);
+        incident.restoration = restoration::with_phases(incident, evidence);
+        incident.possible = reachable::possible(incident, evidence);
+        incident.reachable = reachable::reachable(incident, evidence);
+        incident.recoveries = recoveries_during(incident, evidence.recoveries);
+    }
+    (incidents, outages)
+}
+
+/// The incidents in the order of their faults, with what the trace says of detection and recovery.
+fn follow_trace(evidence: &Evidence<'_>) -> Vec<Incident> {
     let Evidence { scenario, schedule, places, trace, .. } = *evidence;
     let mut open: Vec<Open<'_>> = Vec::new();
     let mut closed: Vec<Incident> = Vec::new();
@@ -288,28 +303,22 @@ pub(crate) fn join(evidence: &Evidence<'_>) -> (Vec<Incident>, Vec<Outage>) {
         closed.push(open.incident);
     }
     closed.sort_by_key(|incident| incident.fault);
-    let outages = outage::find(evidence, &mut closed);
-    for incident in &mut closed {
-        incident.shown = first_effect::first_effect(
-            incident,
-            &schedule.faults[incident.fault.0 as usize],
-            evidence,
-        );
-        incident.restoration = restoration::with_phases(incident, evidence);
-        incident.possible = reachable::possible(incident, evidence);
-        incident.reachable = reachable::reachable(incident, evidence);
-        let until = match (incident.restored, incident.verified) {
-            (Some(restored), Some(verified)) => restored.max(verified),
-            (Some(_), None) | (None, _) => Instant::MAX,
-        };
-        let mine = |recovery: &&Recovery| {
-            incident.affected.contains(&recovery.agent)
-                && recovery.start >= incident.start
-                && recovery.start <= until
-        };
-        incident.recoveries = evidence.recoveries.iter().filter(mine).copied().collect();
-    }
-    (closed, outages)
+    closed
+}
+
+/// The recoveries of affected agents from the beginning of the fault until service was restored and
+/// every agent served again.
+fn recoveries_during(incident: &Incident, recoveries: &[Recovery]) -> Vec<Recovery> {
+    let until = match (incident.restored, incident.verified) {
+        (Some(restored), Some(verified)) => restored.max(verified),
+        (Some(_), None) | (None, _) => Instant::MAX,
+    };
+    recoveries
+        .iter()
+        .filter(|recovery| incident.affected.contains(&recovery.agent))
+        .filter(|recovery| (incident.start..=until).contains(&recovery.start))
+        .copied()
+        .collect()
 }
 
 /// Hosts and agents that are down, whatever did it.

@@ -11,13 +11,14 @@ use super::present::is_present;
 use super::targets::{harmed_from, targets_from, victims_text};
 use super::{Down, Incident, Promise, Restoration, Truth, add, remove};
 
-/// What is still wrong.
+/// An incident that is being followed, with what is left of its fault.
 pub(super) struct Open<'a> {
     pub(super) incident: Incident,
     /// Seq of the event with which the fault began.
     began: u64,
     /// Whether the fault is a crash of hosts.
     crash: bool,
+    /// The hosts and agents that the fault affects. Only symptoms of these count.
     nodes: Vec<NodeId>,
     agents: Vec<AgentId>,
     fault: &'a ScheduledFault,
@@ -30,6 +31,7 @@ pub(super) struct Open<'a> {
     down_agents: Vec<AgentId>,
     /// Agents that went down and have not served since.
     unserved: Vec<AgentId>,
+    /// Pairs of a node and an affected host that it suspects.
     suspicions: Vec<(NodeId, NodeId)>,
 }
 
@@ -285,7 +287,7 @@ impl<'a> Open<'a> {
                 && self.has_detectable_aftermath(Some(seen), at)
                 && self.concerns(&seen, truth)
             {
-                self.detected(node, seen, at);
+                self.note_detection(node, seen, at);
             }
             return;
         }
@@ -305,7 +307,7 @@ impl<'a> Open<'a> {
             _ => {}
         }
         if let Some(seen) = seen.filter(|seen| self.concerns(seen, truth)) {
-            self.detected(node, seen, at);
+            self.note_detection(node, seen, at);
         }
     }
 
@@ -330,7 +332,7 @@ impl<'a> Open<'a> {
         }
     }
 
-    fn detected(&mut self, node: NodeId, seen: Seen, at: Instant) {
+    fn note_detection(&mut self, node: NodeId, seen: Seen, at: Instant) {
         if self.incident.detected.is_none() {
             self.incident.detected = Some(at);
             self.incident.detector = Some(node);

@@ -10,27 +10,31 @@ use hms_sim::faults::{ScheduledFault, Victims};
 
 /// Whether anything that the fault affects runs while these hosts are down.
 pub(super) fn is_present(fault: &ScheduledFault, down: &[NodeId]) -> bool {
-    let runs = |nodes: &[NodeId]| nodes.iter().any(|node| !down.contains(node));
     match (&fault.kind, &fault.victims) {
-        (FaultKind::Partition(shape), _) => parts(shape, down),
-        (_, Victims::Nodes(nodes)) => runs(nodes),
-        (_, Victims::Links { from, to, .. }) => runs(from) && runs(to),
+        (FaultKind::Partition(shape), _) => separates(shape, down),
+        (_, Victims::Nodes(nodes)) => any_runs(nodes, down),
+        (_, Victims::Links { from, to, .. }) => any_runs(from, down) && any_runs(to, down),
         (_, Victims::Agents(_) | Victims::Service(_) | Victims::Load(_) | Victims::Cluster) => true,
     }
 }
 
-/// Whether the shape parts hosts that run.
-fn parts(shape: &PartitionShape, down: &[NodeId]) -> bool {
-    let runs = |nodes: &[NodeId]| nodes.iter().any(|node| !down.contains(node));
+/// Whether the shape separates hosts that run.
+fn separates(shape: &PartitionShape, down: &[NodeId]) -> bool {
     match shape {
-        PartitionShape::Sides(sides) => sides.iter().filter(|side| runs(side)).count() > 1,
-        PartitionShape::OneWay { from, to } => runs(from) && runs(to),
-        PartitionShape::Partial { one, other } => runs(one) && runs(other),
-        PartitionShape::Isolate(node) => runs(&[*node]),
-        // However few are up, some of them are parted.
+        PartitionShape::Sides(sides) => {
+            sides.iter().filter(|side| any_runs(side, down)).count() > 1
+        }
+        PartitionShape::OneWay { from, to } => any_runs(from, down) && any_runs(to, down),
+        PartitionShape::Partial { one, other } => any_runs(one, down) && any_runs(other, down),
+        PartitionShape::Isolate(node) => any_runs(&[*node], down),
+        // However few are up, some of them are separated.
         PartitionShape::MajoritiesRing | PartitionShape::Bridge(_) => true,
-        PartitionShape::Flapping { shape, .. } => parts(shape, down),
+        PartitionShape::Flapping { shape, .. } => separates(shape, down),
     }
+}
+
+fn any_runs(nodes: &[NodeId], down: &[NodeId]) -> bool {
+    nodes.iter().any(|node| !down.contains(node))
 }
 
 #[cfg(test)]
@@ -51,10 +55,13 @@ mod tests {
         let one_way = PartitionShape::OneWay { from: nodes(&[0]), to: nodes(&[1, 2]) };
         let partial = PartitionShape::Partial { one: nodes(&[0]), other: nodes(&[1, 2]) };
         for shape in [sides, flapping, one_way, partial] {
-            assert!(parts(&shape, &nodes(&[1])), "{shape:?}");
-            assert!(!parts(&shape, &nodes(&[0])) && !parts(&shape, &nodes(&[1, 2])), "{shape:?}");
+            assert!(separates(&shape, &nodes(&[1])), "{shape:?}");
+            assert!(
+                !separates(&shape, &nodes(&[0])) && !separates(&shape, &nodes(&[1, 2])),
+                "{shape:?}"
+            );
         }
-        assert!(!parts(&PartitionShape::Isolate(NodeId(3)), &nodes(&[3])));
-        assert!(parts(&PartitionShape::MajoritiesRing, &nodes(&[3])));
+        assert!(!separates(&PartitionShape::Isolate(NodeId(3)), &nodes(&[3])));
+        assert!(separates(&PartitionShape::MajoritiesRing, &nodes(&[3])));
     }
 }

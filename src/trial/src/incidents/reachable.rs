@@ -1,7 +1,7 @@
 //! Whether service could be restored: memory for what went down, and its state within reach.
 
 use hms_machine::{AgentId, Instant, NodeId};
-use hms_sim::world::TraceKind;
+use hms_sim::world::{TraceKind, TraceRow};
 use hms_stack::supervisor::placement;
 
 use super::{Evidence, Incident};
@@ -39,9 +39,27 @@ pub(super) fn reachable(incident: &Incident, evidence: &Evidence<'_>) -> Option<
     let works_at = |node: NodeId, at: Instant| {
         works[node.index()].iter().any(|stretch| stretch.from <= at && at < stretch.until)
     };
-    let met =
-        |need: &Need| instants.iter().copied().find(|at| need.is_met(|node| works_at(node, *at)));
-    needs.iter().map(met).try_fold(from, |last, at| Some(last.max(at?)))
+    let mut all_met = from;
+    for need in &needs {
+        let met = instants.iter().copied().find(|at| need.is_met(|node| works_at(node, *at)))?;
+        all_met = all_met.max(met);
+    }
+    Some(all_met)
+}
+
+/// The host on which an agent went down: before `start` if it was still down then, or else next.
+fn last_host(agent: AgentId, start: Instant, trace: &[TraceRow]) -> Option<NodeId> {
+    for row in trace.iter().rev().filter(|row| row.at <= start) {
+        match row.kind {
+            TraceKind::AgentDown { agent: down, node, .. } if down == agent => return Some(node),
+            TraceKind::AgentReady { agent: ready, .. } if ready == agent => break,
+            _ => {}
+        }
+    }
+    trace.iter().filter(|row| row.at >= start).find_map(|row| match row.kind {
+        TraceKind::AgentDown { agent: down, node, .. } if down == agent => Some(node),
+        _ => None,
+    })
 }
 
 /// What a start of an agent that was taken down needs in order to have its state.
@@ -50,7 +68,7 @@ struct Need {
     home: NodeId,
     /// The hosts that keep its state.
     replicas: Vec<NodeId>,
-    /// So many of those have to be asked.
+    /// How many of those hosts have to respond.
     asked: usize,
 }
 
@@ -63,25 +81,7 @@ impl Need {
         if !persistence.replicates() {
             return None;
         }
-        let went_down = |kind: &TraceKind| match kind {
-            TraceKind::AgentDown { agent: down, node, .. } if *down == agent => Some(Some(*node)),
-            TraceKind::AgentReady { agent: ready, .. } if *ready == agent => Some(None),
-            _ => None,
-        };
-        // It may have been down already.
-        let before = trace
-            .iter()
-            .rev()
-            .filter(|row| row.at <= start)
-            .find_map(|row| went_down(&row.kind))
-            .flatten();
-        let after = || {
-            trace
-                .iter()
-                .filter(|row| row.at >= start)
-                .find_map(|row| went_down(&row.kind).flatten())
-        };
-        let home = before.or_else(after)?;
+        let home = last_host(agent, start, trace)?;
         let zones =
             scenario.cluster.hosts.iter().map(|host| scenario.cluster.racks[host.rack].zone as u32);
         let hosts: Vec<(NodeId, u32)> =

@@ -22,11 +22,12 @@ pub fn fault_targets(
         .take_while(|row| row.kind != TraceKind::FaultBegan(fault.id))
         .for_each(|row| down.read(row));
     let home = |agent: AgentId| down.home(agent, places);
-    (targets_from(fault, scenario, places, &home).0, harmed_from(fault, scenario, places, &home))
+    let (nodes, _) = targets_from(fault, scenario, places, &home);
+    (nodes, harmed_from(fault, scenario, places, &home))
 }
 
-/// Hosts of which a suspicion, and agents of which a failure, may come from this fault; `home`: the
-/// node on which an agent lives.
+/// The hosts that may be suspected because of this fault, and the agents that may fail because of
+/// it. `home` gives the node on which an agent lives.
 pub(super) fn targets_from(
     fault: &ScheduledFault,
     scenario: &Scenario,
@@ -94,10 +95,10 @@ pub fn kind_name(kind: &FaultKind) -> &'static str {
     kind.facts().name
 }
 
-/// What is promised of a kind of fault.
+/// Which targets of the scorecard apply to a kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Promise {
-    /// By it something stops, is cut off or refuses: a failure, to be detected within a second.
+    /// Something stops, is cut off or refuses: a failure, to be detected within a second.
     /// Others are degradations as small as a scenario says.
     pub detected: bool,
     /// It is one of crash, pause, slow, leak, disk and zone faults, against which a recovery helps.
@@ -107,8 +108,6 @@ pub struct Promise {
 }
 
 pub(super) fn victims_text(fault: &ScheduledFault, scenario: &Scenario) -> String {
-    let names =
-        |nodes: &[NodeId]| nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ");
     match (&fault.kind, &fault.victims) {
         (FaultKind::Partition(shape), _) => partition_text(shape),
         (_, Victims::Nodes(nodes)) => names(nodes),
@@ -135,8 +134,6 @@ pub(super) fn victims_text(fault: &ScheduledFault, scenario: &Scenario) -> Strin
 }
 
 fn partition_text(shape: &PartitionShape) -> String {
-    let names =
-        |nodes: &[NodeId]| nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ");
     match shape {
         PartitionShape::Sides(sides) => {
             sides.iter().map(|side| names(side)).collect::<Vec<_>>().join(" | ")
@@ -148,4 +145,8 @@ fn partition_text(shape: &PartitionShape) -> String {
         PartitionShape::Bridge(node) => format!("halves bridged by {node}"),
         PartitionShape::Flapping { shape, .. } => format!("{} (flapping)", partition_text(shape)),
     }
+}
+
+fn names(nodes: &[NodeId]) -> String {
+    nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ")
 }

@@ -42,7 +42,7 @@ impl Incident {
     /// From the fault's first effect to its detection; the length of the run where it was never
     /// detected. `None`: it never showed, or was over within a second.
     pub fn detection_or_worst(&self, run: Duration) -> Option<Duration> {
-        self.calls_for_notice().then(|| self.detection_time().unwrap_or(run))
+        self.had_to_be_detected().then(|| self.detection_time().unwrap_or(run))
     }
 
     /// From when recovery was possible until nothing of the fault was left; the length of the run
@@ -50,7 +50,7 @@ impl Incident {
     /// detect, or the fault itself lasts beyond the run.
     pub fn recovery_or_worst(&self, run: Duration) -> Option<Duration> {
         let is_noticed_hang = self.restoration.kind == FaultClass::Hang && self.detected.is_some();
-        let counts = (self.calls_for_notice() || is_noticed_hang) && self.end.is_some();
+        let counts = (self.had_to_be_detected() || is_noticed_hang) && self.end.is_some();
         counts.then(|| self.recovery_time().filter(|_| self.detected.is_some()).unwrap_or(run))
     }
 
@@ -74,7 +74,7 @@ impl Incident {
 
     /// Whether it showed, and for long enough that it had to be detected. A momentary fault with
     /// lasting effects has no length.
-    fn calls_for_notice(&self) -> bool {
+    fn had_to_be_detected(&self) -> bool {
         let end = if self.restoration.kind == FaultClass::Hang { self.passes } else { self.end };
         let brief = end.is_some_and(|end| {
             end > self.start && end.saturating_since(self.start) < DETECTED_WITHIN

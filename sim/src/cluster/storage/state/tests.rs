@@ -219,7 +219,9 @@ proptest! {
     #[test]
     fn nothing_durable_is_lost_and_bytes_are_conserved(steps in prop::collection::vec((0u8..6, any::<u64>()), 0..60)) {
         let mut file = file();
-        let (mut serial, mut durable, mut occupied) = (0u64, 0u64, 0u64);
+        let mut serial = 0u64;
+        let mut durable = 0u64;
+        let mut occupied = 0u64;
         for (step, word) in steps {
             match step {
                 0 | 1 => {

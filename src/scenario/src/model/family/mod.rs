@@ -118,12 +118,12 @@ pub(crate) struct LoadRanges {
 impl Family {
     /// The highest factor on the arrivals of a load.
     pub fn highest_peak(&self, load: usize) -> f64 {
-        self.loads.iter().find(|own| own.load == load).map_or(1.0, |own| own.peak[1])
+        self.loads.iter().find(|ranges| ranges.load == load).map_or(1.0, |ranges| ranges.peak[1])
     }
 
     /// A replica of a service in the traces, if the service has `traced`.
     pub fn calm_queue(&self, service: ServiceId) -> Option<Queue> {
-        self.services.iter().find(|own| own.service == service.index())?.calm
+        self.services.iter().find(|ranges| ranges.service == service.index())?.calm
     }
 }
 
@@ -145,10 +145,10 @@ impl Scenario {
 
     /// How long a slow start of a service takes: the high end of its range, or else its p99.
     pub fn slow_startup(&self, service: ServiceId) -> Duration {
-        let ranges = self.family.services.iter().find(|own| own.service == service.index());
+        let ranges = self.family.services.iter().find(|ranges| ranges.service == service.index());
         let stated =
             Duration::from_nanos_f64(self.services[service.index()].startup.quantile(0.99));
-        ranges.and_then(|own| own.startup).map_or(stated, |[_, high]| high)
+        ranges.and_then(|ranges| ranges.startup).map_or(stated, |[_, high]| high)
     }
 
     /// The longest start of a healthy replica on a bad day.

@@ -47,7 +47,8 @@ pub(crate) fn operation_shares(scenario: &Scenario) -> Vec<Vec<f64>> {
 /// Requests per second at each operation. `closed` gives the rate of a load that states none.
 pub(crate) fn operation_rates(scenario: &Scenario, closed: impl Fn(&Load) -> f64) -> Vec<Vec<f64>> {
     let Scenario { services, loads, run, .. } = scenario;
-    let mut rates: Vec<_> = services.iter().map(|own| vec![0.0; own.operations.len()]).collect();
+    let mut rates: Vec<_> =
+        services.iter().map(|service| vec![0.0; service.operations.len()]).collect();
     for load in loads {
         let open = load.arrivals.expected(run.duration) / run.duration.as_secs_f64();
         let rate = if open > 0.0 { open } else { closed(load) };

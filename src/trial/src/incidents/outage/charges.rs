@@ -83,9 +83,22 @@ struct Account<'a> {
 }
 
 impl Account<'_> {
+    /// Whether the run ended too soon after `restored` to tell that the outage was over. `last` is
+    /// the end of the load's requests, and `end` the last bucket of the run.
+    fn is_censored(&self, restored: Mark, last: Mark, end: u64) -> bool {
+        let missed: u64 = self.missed.values().sum();
+        let served_since = last.served - restored.served;
+        let gap = GAPS_UNTIL_OVER * (restored.served - self.began.served) / missed;
+        let has_stayed = served_since >= REQUESTS_MIN && restored.bucket + STAYS <= end;
+        served_since <= gap && !has_stayed
+    }
+
     /// Until when it acts on the service; `None` if it never does.
     fn acts_until(&self, why: Why) -> Option<u64> {
-        let acts = self.acts.iter().filter(|(service, _)| why.is_none_or(|why| why.0 == *service));
+        let acts = self
+            .acts
+            .iter()
+            .filter(|(service, _)| why.is_none_or(|(failed_at, _)| failed_at == *service));
         acts.map(|(_, until)| *until).max()
     }
 
@@ -161,7 +174,7 @@ impl Ledger<'_> {
         Some(Verdict { events: vec![*event], ground, at: self.now })
     }
 
-    /// Applies the rules of the module.
+    /// Finds the faults to charge with a miss, by the four rules at the top of this file.
     fn judge(&mut self, row: &RequestRow, why: Why) -> Verdict {
         let service = why.map(|(service, _)| service);
         let mut events = self.causes(row, why);
@@ -238,13 +251,14 @@ enum MissKind {
     Delay,
 }
 
+/// The missed requests of a row, by their reason. `open` of its requests are overdue.
 fn misses(evidence: &Evidence<'_>, load: usize, row: &RequestRow, open: u64) -> Vec<Miss> {
     let mut rest = row.failed + row.slow + open;
     let mut misses = Vec::new();
     for (service, reason, requests) in evidence.request_log.reasons(load, row) {
         let operations = &evidence.scenario.services[service.index()].operations;
-        let is_stated =
-            reason == Reason::Error && operations.iter().any(|one| one.errors.get() > 0.0);
+        let is_stated = reason == Reason::Error
+            && operations.iter().any(|operation| operation.errors.get() > 0.0);
         let kind = if is_stated { MissKind::Stated } else { MissKind::Loss };
         misses.push(Miss { why: Some((service, reason)), requests, kind });
         rest -= requests;
@@ -280,6 +294,8 @@ fn acts(
     needs.iter().filter_map(|service| Some((*service, until(*service)?))).collect()
 }
 
+/// Charges the misses of one load. Returns the account of each fault, and the charges whose reason
+/// points to a fault.
 fn read_load<'a>(
     evidence: &Evidence<'_>,
     events: &'a [Event],
@@ -374,11 +390,7 @@ pub(super) fn measure(
         all.push(charges);
         for account in ledger.accounts.into_values() {
             let Some(restored) = account.restored else { continue };
-            let missed: u64 = account.missed.values().sum();
-            let served_since = ledger.now.served - restored.served;
-            let gap = GAPS_UNTIL_OVER * (restored.served - account.began.served) / missed;
-            let has_stayed = served_since >= REQUESTS_MIN && restored.bucket + STAYS <= bucket(end);
-            let is_censored = served_since <= gap && !has_stayed;
+            let is_censored = account.is_censored(restored, ledger.now, bucket(end));
             let until = instant(restored.bucket.max(account.event.start + 1));
             let until = if is_censored { end } else { until.min(end) };
             let Incident { restoration, start, .. } = &mut incidents[account.incident];
@@ -396,9 +408,9 @@ pub(super) fn measure(
     }
     for (incident, services) in incidents.iter_mut().zip(by_service) {
         // The callers of a service time out in its place, so the fault's own services come first.
-        let own =
+        let affected =
             incident.affected.iter().map(|agent| evidence.places.agents[agent.index()].service);
-        let worst = own
+        let worst = affected
             .chain(services.keys().copied().filter(|_| incident.affected.is_empty()))
             .max_by_key(|service| services.get(service));
         incident.restoration.service = worst.filter(|_| incident.restoration.time > Duration::ZERO);

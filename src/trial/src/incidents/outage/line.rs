@@ -129,7 +129,8 @@ impl<'a> Line<'a> {
         service: ServiceId,
     ) -> Self {
         let patience = load.map(|load| evidence.loads.get(load).map_or(Duration::ZERO, unusual));
-        let (mut sums, mut bad) = (Vec::with_capacity(rows.len()), Vec::new());
+        let mut sums = Vec::with_capacity(rows.len());
+        let mut bad = Vec::new();
         let mut sum = Tally::default();
         for (index, row) in rows.iter().enumerate() {
             let failed = row.failed
@@ -204,7 +205,8 @@ impl<'a> Line<'a> {
         let total: u64 =
             periods.iter().map(|(from, until)| self.tally(*from, *until).requests).sum();
         let size = (total / CALM_PIECES).max(REQUESTS_MIN);
-        let (mut pieces, mut piece) = (Vec::new(), Tally::default());
+        let mut pieces = Vec::new();
+        let mut piece = Tally::default();
         for index in
             periods.iter().flat_map(|(from, until)| self.position(*from)..self.position(*until))
         {
@@ -216,7 +218,7 @@ impl<'a> Line<'a> {
         if let Some(last) = pieces.last_mut() {
             *last = last.plus(piece);
         }
-        pieces.sort_by(|one, other| one.share().total_cmp(&other.share()));
+        pieces.sort_by(|piece, other| piece.share().total_cmp(&other.share()));
         let mut steady = Tally::default();
         for piece in pieces {
             let together = steady.plus(piece);
@@ -237,7 +239,8 @@ impl<'a> Line<'a> {
     fn between(&self, from: usize, until: usize) -> Tally {
         let before =
             |index: usize| if index == 0 { Tally::default() } else { self.sums[index - 1] };
-        let (first, last) = (before(from), before(until.max(from)));
+        let first = before(from);
+        let last = before(until.max(from));
         Tally { requests: last.requests - first.requests, failed: last.failed - first.failed }
     }
 
@@ -259,7 +262,9 @@ impl<'a> Line<'a> {
                 length *= 2;
                 continue;
             }
-            let (requests, failed) = (tally.requests as f64, tally.failed as f64);
+            let requests = tally.requests as f64;
+            let failed = tally.failed as f64;
+            // Four standard deviations of a binomial count, with a continuity correction.
             let chance = if usual > 0.0 {
                 4.0 * (requests * usual * (1.0 - usual)).sqrt() + 0.5
             } else {

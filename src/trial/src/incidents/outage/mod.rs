@@ -109,7 +109,8 @@ impl Outage {
             return None;
         }
         let until = self.start + self.length;
-        let (mut covered_until, mut uncovered) = (self.start, Duration::ZERO);
+        let mut covered_until = self.start;
+        let mut uncovered = Duration::ZERO;
         let mut periods: Vec<(Instant, Instant)> = incidents
             .iter()
             .filter(|incident| incident.is_judged(run))
@@ -142,9 +143,14 @@ pub(super) fn find(evidence: &Evidence<'_>, incidents: &mut [Incident]) -> Vec<O
 /// When a fault could no longer affect callers: it has ended, and what it took down is ready; the
 /// end of time if that never happened.
 pub(crate) fn over(incident: &Incident, timeline: &Timeline) -> Instant {
-    let ready = || timeline.all_ready(&incident.downed, incident.start).map(|ready| ready.from);
-    let over = || Some(incident.end?.max(incident.freed?).max(ready()?));
-    over().unwrap_or(Instant::MAX)
+    if let Some(end) = incident.end
+        && let Some(freed) = incident.freed
+        && let Some(ready) = timeline.all_ready(&incident.downed, incident.start)
+    {
+        end.max(freed).max(ready.from)
+    } else {
+        Instant::MAX
+    }
 }
 
 const fn buckets(duration: Duration) -> u64 {

@@ -27,10 +27,11 @@ pub(super) fn measure(evidence: &Evidence<'_>, events: &[Event], incidents: &mut
         .iter()
         .map(|(rows, load, service)| Line::new(evidence, events, rows, *load, *service))
         .collect();
-    let (mut best_cases, end) = (incidents.to_vec(), evidence.timeline.end);
-    callers::measure(&lines, events, &[], &mut best_cases, bucket(end));
-    for (incident, best_case) in incidents.iter_mut().zip(best_cases) {
-        incident.restored_at_best = best_case.restored.unwrap_or(end);
+    let mut bounds = incidents.to_vec();
+    let end = evidence.timeline.end;
+    callers::measure(&lines, events, &[], &mut bounds, bucket(end));
+    for (incident, bound) in incidents.iter_mut().zip(bounds) {
+        incident.restored_at_best = bound.restored.unwrap_or(end);
     }
 }
 

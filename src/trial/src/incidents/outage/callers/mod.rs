@@ -61,7 +61,8 @@ pub(super) fn measure(
 /// Enters the time in which at least one line was degraded.
 fn enter(incident: &mut Incident, mut degradations: Vec<Degradation>, is_restored: bool) {
     degradations.sort_unstable_by_key(|degradation| degradation.from);
-    let (mut length, mut reached) = (0, 0);
+    let mut length = 0;
+    let mut reached = 0;
     for degradation in &degradations {
         length += degradation.until.saturating_sub(degradation.from.max(reached));
         reached = reached.max(degradation.until);

@@ -54,7 +54,8 @@ fn describe(incidents: &[Incident]) -> Vec<(f64, Option<f64>)> {
 
 #[test]
 fn an_outage_lasts_until_requests_succeed_as_before_however_long_ago_the_fault_has_ended() {
-    let (fault, trace) = (outage(30, 20, "front"), inject(&[(30, 20)]));
+    let fault = outage(30, 20, "front");
+    let trace = inject(&[(30, 20)]);
     // The fault ends at 50 s, and a breaker continues to refuse until 63 s.
     let request_log = clients(&[(30, 63, 0)]);
     assert_eq!(describe(&incidents(&fault, trace.clone(), &request_log)), [(33.0, Some(63.0))]);
@@ -137,7 +138,8 @@ fn what_fails_at_any_time_is_no_outage_and_what_fails_beyond_it_is() {
         }
         request_log
     };
-    let (fault, trace) = (outage(40, 20, "front"), inject(&[(40, 20)]));
+    let fault = outage(40, 20, "front");
+    let trace = inject(&[(40, 20)]);
     assert_eq!(describe(&incidents(&fault, trace.clone(), &noisy(0, 0))), [(0.0, Some(40.0))]);
     let [(outage, restored)] = describe(&incidents(&fault, trace, &noisy(40, 55)))[..] else {
         panic!("one fault")

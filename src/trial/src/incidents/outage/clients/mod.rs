@@ -67,7 +67,8 @@ fn find_in_load(
     charges: &[Charge],
     found: &mut Found,
 ) {
-    let (warmup, end) = (Instant::ZERO + evidence.scenario.run.warmup, evidence.timeline.end);
+    let warmup = Instant::ZERO + evidence.scenario.run.warmup;
+    let end = evidence.timeline.end;
     let usual = if line.calm > USUAL_MAX { 0.0 } else { line.calm };
     let started = end_of_start(evidence, line);
     let first_event = events.first().map_or(u64::MAX, |event| event.start);
@@ -153,7 +154,7 @@ fn merge(mut outages: Vec<Outage>) -> Vec<Outage> {
         match merged.last_mut() {
             Some(last) if outage.start <= last.start + last.length => {
                 last.length = last.length.max((outage.start + outage.length) - last.start);
-                last.end = last.end.zip(outage.end).map(|(one, other)| one.max(other));
+                last.end = last.end.zip(outage.end).map(|(end, other)| end.max(other));
                 last.requests += outage.requests;
                 last.failed += outage.failed;
                 last.causes.extend(outage.causes);
@@ -164,8 +165,8 @@ fn merge(mut outages: Vec<Outage>) -> Vec<Outage> {
     for outage in &mut merged {
         // A host that drains and then leaves is one cause, and so is what is unexplained for
         // several loads.
-        outage.causes.sort_by(|one, other| {
-            (one.kind, &one.name, one.at).cmp(&(other.kind, &other.name, other.at))
+        outage.causes.sort_by(|cause, other| {
+            (cause.kind, &cause.name, cause.at).cmp(&(other.kind, &other.name, other.at))
         });
         outage
             .causes

@@ -18,7 +18,8 @@ fn clients(usual: u32, parts: &[(u64, u64, u32)]) -> RequestLog {
 
 /// A run with faults of these names, keys, beginnings and lengths.
 fn run(faults: &[(&str, &str, u64, u64)], request_log: &RequestLog) -> Made {
-    let (mut text, mut trace) = (String::new(), Vec::<TraceRow>::new());
+    let mut text = String::new();
+    let mut trace = Vec::<TraceRow>::new();
     for (id, (name, keys, at, lasts)) in (0..).zip(faults) {
         text +=
             &format!("[[fault]]\nname = \"{name}\"\n{keys}\nat = \"{at}s\"\nfor = \"{lasts}s\"\n");
