@@ -188,10 +188,10 @@ mod tests {
         fn a_row_is_a_sorted_set(one in set(), order in any::<u64>(), two in set(), count in 0u64..25) {
             let mut shuffled: Vec<u64> = one.iter().copied().collect();
             shuffled.sort_by_key(|serial| (serial ^ order).wrapping_mul(0x9E37_79B9_7F4A_7C15));
-            let one_row = shuffled.into_iter().collect();
-            let two_row = two.iter().copied().collect();
-            let one = one.into_iter().collect();
-            let two = two.into_iter().collect();
+            let one_row: Entries = shuffled.into_iter().collect();
+            let two_row: Entries = two.iter().copied().collect();
+            let one: Vec<u64> = one.into_iter().collect();
+            let two: Vec<u64> = two.into_iter().collect();
             let cut = one.len().min(count as usize);
             prop_assert_eq!(list(&one_row), one.clone());
             prop_assert_eq!(one_row.len(), one.len() as u64);
