@@ -276,7 +276,7 @@ mod tests {
             });
             let first = sides.next().unwrap();
             sides.fold(first, |mut side, other| {
-                side.cells.extend(other.cells);
+                side.runs.extend(other.runs);
                 side
             })
         };

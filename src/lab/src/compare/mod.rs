@@ -258,7 +258,7 @@ fn leave_out_unnoticed(first: &mut Side, second: &mut Side) -> Noticed {
         .filter_map(|(run, faults)| Some([faults.as_slice(), second.noticed.get(run)?.as_slice()]));
     let noticed = Noticed::of(pairs);
     let restore = place(RESTORE_MEAN).expect("the objective is defined");
-    for values in first.cells.values_mut().chain(second.cells.values_mut()).flatten() {
+    for values in first.runs.values_mut().chain(second.runs.values_mut()).flatten() {
         values[restore] = values[restore].map(|mean| noticed.undiluted(mean));
     }
     noticed
@@ -273,13 +273,13 @@ fn compare_separately(first: &Side, second: &Side, names: &[&str]) -> Vec<Compar
 /// The scenarios and seeds of a side, for a message.
 fn describe_runs(side: &Side) -> String {
     let named: Vec<String> = side
-        .cells
+        .runs
         .keys()
         .take(3)
         .map(|(scenario, seed)| format!("{scenario} seed {}", seed.0))
         .collect();
-    let more = if side.cells.len() > named.len() {
-        format!(" and {} more", side.cells.len() - named.len())
+    let more = if side.runs.len() > named.len() {
+        format!(" and {} more", side.runs.len() - named.len())
     } else {
         String::new()
     };

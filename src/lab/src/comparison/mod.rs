@@ -39,7 +39,7 @@ pub struct Side {
     /// Digest of each scenario's text.
     pub texts: BTreeMap<String, String>,
     /// By scenario and seed.
-    pub cells: BTreeMap<RunKey, Measured>,
+    pub runs: BTreeMap<RunKey, Measured>,
     /// Whether users noticed each fault of these runs, where that is known.
     pub noticed: BTreeMap<RunKey, Vec<bool>>,
     /// Objectives that were not measured when its results were written.
@@ -86,8 +86,8 @@ pub fn compare(
     let mut first_runs = Vec::new();
     let mut second_runs = Vec::new();
     let mut failures = Vec::new();
-    for (key, first_run) in &first.cells {
-        let Some(second_run) = second.cells.get(key) else { continue };
+    for (key, first_run) in &first.runs {
+        let Some(second_run) = second.runs.get(key) else { continue };
         first_runs.push(first_run);
         second_runs.push(second_run);
         if let Some(reason) = first_run.as_ref().err().or(second_run.as_ref().err()) {
@@ -110,7 +110,7 @@ pub fn compare(
         differences: differences(first, second),
         scenarios: scenarios.map(|(name, _)| name.clone()).collect(),
         pairs,
-        left_out: (first.cells.len() - pairs, second.cells.len() - pairs),
+        left_out: (first.runs.len() - pairs, second.runs.len() - pairs),
         failures,
         unknown: unknown.iter().map(|objective| objective.name).collect(),
         objectives: against(&first_runs, &[second_runs], &known).remove(0),

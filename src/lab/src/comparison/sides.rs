@@ -103,7 +103,7 @@ impl Side {
     /// Whether any of its runs has a value of this objective.
     pub(crate) fn has_measured(&self, objective: &hms_trial::Definition) -> bool {
         let place = hms_trial::DEFINITIONS.iter().position(|known| known.name == objective.name);
-        self.cells.values().flatten().any(|run| place.is_some_and(|place| run[place].is_some()))
+        self.runs.values().flatten().any(|run| place.is_some_and(|place| run[place].is_some()))
     }
 
     /// The results of the available runs of one stack; none without a run. If two runs have the
@@ -119,7 +119,7 @@ impl Side {
             stack: first.stack().clone(),
             settings: BTreeMap::new(),
             texts: BTreeMap::new(),
-            cells: BTreeMap::new(),
+            runs: BTreeMap::new(),
             noticed: BTreeMap::new(),
             unknown: Vec::new(),
         };
@@ -136,7 +136,7 @@ impl Side {
             );
             let values = DEFINITIONS.iter().map(|definition| value(definition.name)).collect();
             side.texts.insert(scenario.clone(), digest(inputs.scenario_text()));
-            side.cells.insert((scenario.clone(), inputs.seed()), Ok(values));
+            side.runs.insert((scenario.clone(), inputs.seed()), Ok(values));
         }
         Some(side)
     }
@@ -188,7 +188,7 @@ fn of_run(named: &str, folder: &Path) -> Result<Side, SideError> {
         settings: BTreeMap::new(),
         texts: [(manifest.scenario.clone(), digest(&manifest.scenario_text))].into(),
         noticed: noticed_in(folder)?.into_values().map(|faults| (run.clone(), faults)).collect(),
-        cells: [(run, Ok(values))].into(),
+        runs: [(run, Ok(values))].into(),
         unknown: DEFINITIONS
             .iter()
             .map(|definition| definition.name)
@@ -235,7 +235,7 @@ fn of_campaign(named: &str, folder: &Path, number: Option<&str>) -> Result<Side,
             .collect(),
         // The text contains the campaign's settings, which are reported separately.
         texts: BTreeMap::new(),
-        cells: chosen
+        runs: chosen
             .runs
             .iter()
             .map(|(seed, end)| ((chosen.scenario.clone(), *seed), measured(end)))
@@ -348,7 +348,7 @@ pub fn measure(
         stack: stacks[place].stack.clone(),
         settings: BTreeMap::new(),
         texts: BTreeMap::new(),
-        cells: runs(place)
+        runs: runs(place)
             .map(|(run, reading)| (run, reading.clone().map(|reading| reading.objectives)))
             .collect(),
         noticed: runs(place)

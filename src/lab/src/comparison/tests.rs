@@ -23,7 +23,7 @@ fn side(name: &str, seeds: std::ops::Range<u64>, give: impl Fn(u64) -> (f64, Opt
         stack: Configuration::default(),
         settings: BTreeMap::new(),
         texts: BTreeMap::new(),
-        cells: seeds.map(|seed| (("scenario".to_owned(), Seed(seed)), measured(seed))).collect(),
+        runs: seeds.map(|seed| (("scenario".to_owned(), Seed(seed)), measured(seed))).collect(),
         noticed: BTreeMap::new(),
         unknown: Vec::new(),
     }
@@ -81,7 +81,7 @@ fn more_comparisons_need_more_evidence() {
     let base = give(0.0);
     let better = give(0.01);
     fn runs(side: &Side) -> Vec<&Measured> {
-        side.cells.values().collect()
+        side.runs.values().collect()
     }
     let asked = &asked()[..1];
     for (count, shown) in [(1, Better::Second), (10, Better::Second), (14, Better::Inconclusive)] {
@@ -164,7 +164,7 @@ fn equal_sides_are_the_same_and_five_worlds_show_nothing() {
 fn worlds_of_one_side_alone_failures_and_missing_values_are_counted() {
     let first = side("first", 0..8, |seed| (0.9, (seed > 0).then_some(1.0)));
     let mut second = side("second", 2..10, |seed| (0.8, (seed > 3).then_some(1.0)));
-    second.cells.insert(("scenario".to_owned(), Seed(7)), Err("too many events".to_owned()));
+    second.runs.insert(("scenario".to_owned(), Seed(7)), Err("too many events".to_owned()));
     second.settings.insert("scenario.run.duration".to_owned(), "\"1min\"".to_owned());
     second.stack.retry.attempts += 1;
     let found = compare(&first, &second, &asked()).unwrap();
@@ -225,9 +225,9 @@ fn runs_at_hand_are_the_side_that_their_folder_would_be() {
         let path = folder.path().join(inputs.seed().0.to_string());
         hms_results::write(&path, inputs, outcome, &hms_results::Build::default()).unwrap();
         let stored = open(path.to_str().unwrap()).unwrap();
-        assert!(stored.cells.iter().all(|(world, measured)| side.cells[world] == *measured));
+        assert!(stored.runs.iter().all(|(world, measured)| side.runs[world] == *measured));
         assert_eq!((&stored.texts, &stored.stack), (&side.texts, &side.stack));
     }
-    assert_eq!(side.cells.len(), 2);
+    assert_eq!(side.runs.len(), 2);
     assert!(Side::of_runs("nobody", []).is_none());
 }

@@ -16,7 +16,7 @@ use crate::{Results, ResultsError, Table};
 
 pub use file::export_file;
 pub use sheet::write_table;
-pub use sheet::{Cells, Sheet, SheetColumn};
+pub use sheet::{Sheet, SheetColumn, Values};
 
 /// Rows read and written at a time, which bounds memory.
 const BATCH_ROWS: u64 = 1 << 18;

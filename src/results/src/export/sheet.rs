@@ -22,13 +22,13 @@ pub struct Sheet {
 pub struct SheetColumn {
     /// Its heading; with its unit, where it has one.
     pub name: String,
-    /// Its cells.
-    pub cells: Cells,
+    /// Its values.
+    pub values: Values,
 }
 
-/// Cells of one kind. `None` is an empty field in CSV and a null elsewhere.
+/// Values of one kind. `None` is an empty field in CSV and a null elsewhere.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Cells {
+pub enum Values {
     /// Numbers.
     Numbers(Vec<Option<f64>>),
     /// Texts.
@@ -48,10 +48,10 @@ impl Sheet {
         name: impl Into<String>,
         values: impl IntoIterator<Item = Option<f64>>,
     ) -> Sheet {
-        let cells = Cells::Numbers(
+        let values = Values::Numbers(
             values.into_iter().map(|value| value.filter(|value| value.is_finite())).collect(),
         );
-        self.columns.push(SheetColumn { name: name.into(), cells });
+        self.columns.push(SheetColumn { name: name.into(), values });
         self
     }
 
@@ -62,16 +62,16 @@ impl Sheet {
         name: impl Into<String>,
         values: impl IntoIterator<Item = Option<T>>,
     ) -> Sheet {
-        let cells = Cells::Texts(values.into_iter().map(|value| value.map(Into::into)).collect());
-        self.columns.push(SheetColumn { name: name.into(), cells });
+        let values = Values::Texts(values.into_iter().map(|value| value.map(Into::into)).collect());
+        self.columns.push(SheetColumn { name: name.into(), values });
         self
     }
 
     /// Rows.
     pub fn rows(&self) -> usize {
-        self.columns.first().map_or(0, |column| match &column.cells {
-            Cells::Numbers(values) => values.len(),
-            Cells::Texts(values) => values.len(),
+        self.columns.first().map_or(0, |column| match &column.values {
+            Values::Numbers(values) => values.len(),
+            Values::Texts(values) => values.len(),
         })
     }
 
@@ -81,13 +81,13 @@ impl Sheet {
     /// [`ExportError::Format`] if columns differ in length or share a name, or the output cannot be
     /// written.
     pub fn write(&self, format: Format, out: &mut dyn Write) -> Result<(), ExportError> {
-        let column = |column: &SheetColumn| match &column.cells {
-            Cells::Numbers(values) => Float64Chunked::from_iter_options(
+        let column = |column: &SheetColumn| match &column.values {
+            Values::Numbers(values) => Float64Chunked::from_iter_options(
                 column.name.as_str().into(),
                 values.iter().copied(),
             )
             .into_column(),
-            Cells::Texts(values) => StringChunked::from_iter_options(
+            Values::Texts(values) => StringChunked::from_iter_options(
                 column.name.as_str().into(),
                 values.iter().map(Option::as_deref),
             )

@@ -216,23 +216,24 @@ fn run_samples(
             ..Sample::new(&outcome, inputs.scenario(), seed)
         })
     };
-    let mut cells = runner.map_until_error(runs, sample);
-    for cell in &mut cells {
-        if let Some(Err(ScorecardError::Run { source: RunError::Interrupted { .. }, .. })) = cell {
-            *cell = None;
+    let mut results = runner.map_until_error(runs, sample);
+    for result in &mut results {
+        if let Some(Err(ScorecardError::Run { source: RunError::Interrupted { .. }, .. })) = result
+        {
+            *result = None;
         }
     }
-    cells
+    results
 }
 
 /// The scorecard of these runs, seed by seed in each of the scenarios; `None` was not run.
 fn scored(
-    cells: Vec<Option<Result<Sample, ScorecardError>>>,
+    results: Vec<Option<Result<Sample, ScorecardError>>>,
     scenarios: &[Inputs],
 ) -> Result<Scored, ScorecardError> {
-    let mut samples: Vec<Option<Sample>> = Vec::with_capacity(cells.len());
-    for cell in cells {
-        samples.push(cell.transpose()?);
+    let mut samples: Vec<Option<Sample>> = Vec::with_capacity(results.len());
+    for result in results {
+        samples.push(result.transpose()?);
     }
     let whole: Vec<&[Option<Sample>]> = samples
         .chunks(scenarios.len().max(1))

@@ -156,16 +156,16 @@ fn share_judged(
         return judged;
     }
     let by_runs = drawn.map(|drawn| judge(value, Some(drawn), target, seeds));
-    let by_cases = (1..=60).map(|step| 1.25_f64.powi(step)).find(|more| {
+    let by_events = (1..=60).map(|step| 1.25_f64.powi(step)).find(|more| {
         let (low, high) = wilson(value, whole * more);
         target.is_met_by(low) == target.is_met_by(high)
     });
-    let by_cases = by_cases.map(|more| (seeds as f64 * more).ceil() as u64);
+    let by_events = by_events.map(|more| (seeds as f64 * more).ceil() as u64);
     let seeds_needed = match by_runs {
         Some(Judged { verdict: TargetStatus::Inconclusive, seeds_needed }) => {
-            by_cases.zip(seeds_needed).map(|(for_count, for_width)| for_count.max(for_width))
+            by_events.zip(seeds_needed).map(|(for_events, for_runs)| for_events.max(for_runs))
         }
-        Some(_) | None => by_cases,
+        Some(_) | None => by_events,
     };
     Judged { verdict: TargetStatus::Inconclusive, seeds_needed }
 }

@@ -103,7 +103,7 @@ pub fn measure(
             // Later runs that have ended are those that are quick, so they would be no fair sample.
             for sample in run_samples(&runner, &runs, *part == Part::Optimizer, watch)
                 .into_iter()
-                .map_while(|cell| cell)
+                .map_while(|result| result)
             {
                 samples[at].push(sample?);
             }
