@@ -133,7 +133,8 @@ fn head(outcome: &Outcome) -> Vec<String> {
     )];
     lines.extend(outcome.lock.iter().map(|lock| {
         format!(
-            "{} confirms guesses of your values, except of what looks like a secret.",
+            "{} has hashes of your values, so its readers can test guesses. Secrets that HMS \
+             recognizes are left out.",
             lock.display()
         )
     }));

@@ -9,7 +9,7 @@ use hms_machine::Duration;
 use hms_machine::format::{self, grouped};
 use hms_results::reasons::{self, NamedReason};
 use hms_scenario::model::Scenario;
-use hms_trial::{Outcome, Subject, Unit, omitted_requests};
+use hms_trial::{ObjectiveKind, Outcome, Subject, Unit, omitted_requests};
 
 use super::{View, clipped, with_unit};
 use crate::style::{Style, paint};
@@ -56,7 +56,7 @@ pub(super) fn write(text: &mut String, scenario: &Scenario, outcome: &Outcome, v
             grouped(omitted)
         );
     }
-    if let Some(failed) = outcome.objective("async_loss").filter(|failed| *failed > 0.0) {
+    if let Some(failed) = outcome.value(ObjectiveKind::AsyncLoss).filter(|failed| *failed > 0.0) {
         let failed = with_unit(failed, Unit::Ratio);
         let _ = writeln!(
             text,

@@ -6,48 +6,52 @@ use hms_machine::Component;
 use hms_machine::format::three_digits;
 use hms_results::operation::Operation;
 use hms_scenario::model::Scenario;
-use hms_trial::{Definition, Outcome, Unit};
+use hms_trial::{Definition, ObjectiveKind, Outcome, Unit};
 
 use super::with_unit;
 
-/// The objectives of both views: name and label.
-const MAIN: [(&str, &str); 5] = [
-    ("client_loss", "error rate"),
-    ("goodput", "goodput"),
-    ("latency_p50", "latency p50"),
-    ("latency_p99", "latency p99"),
-    ("detection_p99", "time to detect p99"),
+/// The objectives of both views, with their labels.
+const MAIN: [(ObjectiveKind, &str); 5] = [
+    (ObjectiveKind::ClientLoss, "error rate"),
+    (ObjectiveKind::Goodput, ObjectiveKind::Goodput),
+    (ObjectiveKind::LatencyP50, "latency p50"),
+    (ObjectiveKind::LatencyP99, "latency p99"),
+    (ObjectiveKind::DetectionP99, "time to detect p99"),
 ];
 
 /// The objectives that `--details` adds.
-const DETAILS: [(&str, &str); 11] = [
-    ("suspicion_mean", "mean time to suspect"),
-    ("recovery_p95", "time to recover p95"),
-    ("availability", "success rate"),
-    ("client_outage", "outage per fault"),
-    ("latency_p95", "latency p95"),
-    ("latency_all_p999", "p99.9 with failures"),
-    ("node_availability", "node uptime"),
-    ("false_alarms", "false alarms"),
-    ("state_kept", "state retained"),
-    ("overhead_cpu", "stack CPU"),
-    ("overhead_bytes", "stack traffic"),
+const DETAILS: [(ObjectiveKind, &str); 11] = [
+    (ObjectiveKind::SuspicionMean, "mean time to suspect"),
+    (ObjectiveKind::RecoveryP95, "time to recover p95"),
+    (ObjectiveKind::Availability, "success rate"),
+    (ObjectiveKind::ClientOutage, "outage per fault"),
+    (ObjectiveKind::LatencyP95, "latency p95"),
+    (ObjectiveKind::LatencyAllP999, "p99.9 with failures"),
+    (ObjectiveKind::NodeAvailability, "node uptime"),
+    (ObjectiveKind::FalseAlarms, "false alarms"),
+    (ObjectiveKind::StateKept, "state retained"),
+    (ObjectiveKind::OverheadCpu, "stack CPU"),
+    (ObjectiveKind::OverheadBytes, "stack traffic"),
 ];
 
 /// Objectives that both views show unless they are zero.
-const UNLESS_ZERO: [(&str, &str); 6] = [
-    ("needless_recoveries", "needless recoveries"),
-    ("degraded", "fallback responses"),
-    ("state_lost", "state entries lost"),
-    ("started_twice", "duplicate processes"),
-    ("cascades", "cascades"),
-    ("stale_writes", "stale writes"),
+const UNLESS_ZERO: [(ObjectiveKind, &str); 6] = [
+    (ObjectiveKind::NeedlessRecoveries, "needless recoveries"),
+    (ObjectiveKind::Degraded, "fallback responses"),
+    (ObjectiveKind::StateLost, "state entries lost"),
+    (ObjectiveKind::StartedTwice, "duplicate processes"),
+    (ObjectiveKind::Cascades, ObjectiveKind::Cascades),
+    (ObjectiveKind::StaleWrites, "stale writes"),
 ];
 
 /// Objectives in which a fault that was never detected, or never recovered from, counts with the
 /// length of the run.
-const CENSORED: [&str; 4] =
-    ["detection_p99", "recovery_p95", "service_recovery_p95", "client_outage_p95"];
+const CENSORED: [ObjectiveKind; 4] = [
+    ObjectiveKind::DetectionP99,
+    ObjectiveKind::RecoveryP95,
+    ObjectiveKind::ServiceRecoveryP95,
+    ObjectiveKind::ClientOutageP95,
+];
 
 /// A label and its value; `None` if the run gave nothing to measure.
 type Figure = (&'static str, Option<String>);
@@ -97,20 +101,20 @@ pub(super) fn write_all(text: &mut String, scenario: &Scenario, outcome: &Outcom
 
 /// The value of an objective with its unit, or a note that it is censored.
 pub(super) fn objective_text(value: f64, definition: &Definition, scenario: &Scenario) -> String {
-    if CENSORED.contains(&definition.name) && value >= scenario.run.duration.as_secs_f64() {
+    if CENSORED.contains(&definition.kind) && value >= scenario.run.duration.as_secs_f64() {
         return "never (censored)".to_owned();
     }
     with_unit(value, definition.unit)
 }
 
 fn objective_figures(
-    objectives: &[(&str, &'static str)],
+    objectives: &[(ObjectiveKind, &'static str)],
     scenario: &Scenario,
     outcome: &Outcome,
 ) -> Vec<Figure> {
-    let figure = |(name, label): &(&str, &'static str)| {
+    let figure = |(kind, label): &(ObjectiveKind, &'static str)| {
         let objective =
-            outcome.objectives.iter().find(|objective| objective.definition.name == *name)?;
+            outcome.objectives.iter().find(|objective| objective.definition.kind == *kind)?;
         Some((
             *label,
             objective.value.map(|value| objective_text(value, objective.definition, scenario)),
@@ -121,11 +125,11 @@ fn objective_figures(
 
 fn nonzero_figures(scenario: &Scenario, outcome: &Outcome) -> Vec<Figure> {
     let is_nonzero =
-        |(name, _): &(&str, &str)| outcome.objective(name).is_some_and(|value| value != 0.0);
+        |(kind, _): &(ObjectiveKind, &str)| outcome.value(*kind).is_some_and(|value| value != 0.0);
     let mut shown: Vec<_> = UNLESS_ZERO.into_iter().filter(is_nonzero).collect();
     // Where there are writes, a zero is worth knowing.
-    if outcome.objective("duplicate_writes").is_some() {
-        shown.push(("duplicate_writes", "writes executed twice"));
+    if outcome.value(ObjectiveKind::DuplicateWrites).is_some() {
+        shown.push((ObjectiveKind::DuplicateWrites, "writes executed twice"));
     }
     objective_figures(&shown, scenario, outcome)
 }

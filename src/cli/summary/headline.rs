@@ -5,7 +5,7 @@ use std::fmt;
 use hms_machine::Duration;
 use hms_machine::format::{self, counted};
 use hms_scenario::model::Scenario;
-use hms_trial::{Outcome, Unit, omitted_requests};
+use hms_trial::{ObjectiveKind, Outcome, Unit, omitted_requests};
 
 use super::with_unit;
 
@@ -31,8 +31,8 @@ impl Headline {
         let has_omitted = omitted_requests(scenario, &outcome.recorder) > 0;
         Headline {
             faults: outcome.schedule.faults.len().max(outcome.incidents.len()),
-            error_rate: outcome.objective("client_loss"),
-            sent_error_rate: outcome.objective("sent_loss").filter(|_| has_omitted),
+            error_rate: outcome.value(ObjectiveKind::ClientLoss),
+            sent_error_rate: outcome.value(ObjectiveKind::SentLoss).filter(|_| has_omitted),
             outages: outcome.outages.len(),
             outage_time: outcome
                 .outages

@@ -6,22 +6,22 @@ use comfy_table::Table;
 use comfy_table::presets::NOTHING;
 use hms_scenario::model::{Scenario, SloGoal};
 use hms_study::scorecard::{Promised, promised};
-use hms_trial::{Outcome, Unit};
+use hms_trial::{ObjectiveKind, Outcome, Unit};
 
 use super::figures::objective_text;
 use super::{clipped, with_unit};
 use crate::style::{Style, paint};
 
-/// Objectives that have a built-in target: label and name.
-const BUILT_IN: [(&str, &str); 8] = [
-    ("client outage p95", "client_outage_p95"),
-    ("time to detect p99", "detection_p99"),
-    ("false positives", "false_positive_share"),
-    ("time to mitigate p95", "service_recovery_p95"),
-    ("recovered at first attempt", "first_attempt"),
-    ("state entries retained", "state_kept"),
-    ("cascades", "cascades"),
-    ("circuit breaker CPU", "overhead_cpu_breaker"),
+/// Objectives that have a built-in target, after their labels.
+const BUILT_IN: [(&str, ObjectiveKind); 8] = [
+    ("client outage p95", ObjectiveKind::ClientOutageP95),
+    ("time to detect p99", ObjectiveKind::DetectionP99),
+    ("false positives", ObjectiveKind::FalsePositiveShare),
+    ("time to mitigate p95", ObjectiveKind::ServiceRecoveryP95),
+    ("recovered at first attempt", ObjectiveKind::FirstAttempt),
+    ("state entries retained", ObjectiveKind::StateKept),
+    (ObjectiveKind::Cascades, ObjectiveKind::Cascades),
+    ("circuit breaker CPU", ObjectiveKind::OverheadCpuBreaker),
 ];
 
 /// A figure and its target.
@@ -56,17 +56,17 @@ pub(super) fn slos(scenario: &Scenario, outcome: &Outcome) -> Vec<Check> {
 /// The built-in targets that this run could measure.
 pub(super) fn built_in(scenario: &Scenario, outcome: &Outcome) -> Vec<Check> {
     let mut checks = Vec::new();
-    for (label, name) in BUILT_IN {
+    for (label, kind) in BUILT_IN {
         // A fault that cost the quorum is not mitigated, even if the remaining replicas respond.
-        if name == "service_recovery_p95" && outcome.findings.quorum_lost.is_some() {
+        if kind == ObjectiveKind::ServiceRecoveryP95 && outcome.findings.quorum_lost.is_some() {
             continue;
         }
         let Some(objective) =
-            outcome.objectives.iter().find(|objective| objective.definition.name == name)
+            outcome.objectives.iter().find(|objective| objective.definition.kind == kind)
         else {
             continue;
         };
-        let Some((value, target)) = objective.value.zip(promised(name)) else { continue };
+        let Some((value, target)) = objective.value.zip(promised(kind)) else { continue };
         checks.push(Check {
             label: label.to_owned(),
             measured: objective_text(value, objective.definition, scenario),
@@ -117,9 +117,9 @@ mod tests {
 
     #[test]
     fn the_target_of_a_share_is_in_percent_like_the_share() {
-        let text = |objective: &str, unit| limit(&promised(objective).unwrap(), unit);
-        assert_eq!(text("overhead_cpu_breaker", Unit::Ratio), "< 1 %");
-        assert_eq!(text("first_attempt", Unit::Ratio), ">= 95 %");
-        assert_eq!(text("detection_p99", Unit::Seconds), "< 1 s");
+        let text = |objective, unit| limit(&promised(objective).unwrap(), unit);
+        assert_eq!(text(ObjectiveKind::OverheadCpuBreaker, Unit::Ratio), "< 1 %");
+        assert_eq!(text(ObjectiveKind::FirstAttempt, Unit::Ratio), ">= 95 %");
+        assert_eq!(text(ObjectiveKind::DetectionP99, Unit::Seconds), "< 1 s");
     }
 }

@@ -6,8 +6,8 @@ use std::fmt::Write as _;
 use hms_machine::NodeId;
 use hms_machine::format::{clock, counted, grouped};
 use hms_scenario::model::Scenario;
-use hms_trial::Outcome;
 use hms_trial::checkers::changes::Changes;
+use hms_trial::{ObjectiveKind, Outcome};
 
 use super::View;
 use crate::style::{Style, paint};
@@ -18,7 +18,8 @@ const CASCADES_BRIEF: usize = 2;
 /// Writes a line for each finding.
 pub(super) fn write(text: &mut String, scenario: &Scenario, outcome: &Outcome, view: View) {
     let mut warnings = consensus(scenario, outcome);
-    if let Some(entries) = outcome.objective("state_lost").filter(|entries| *entries > 0.0) {
+    if let Some(entries) = outcome.value(ObjectiveKind::StateLost).filter(|entries| *entries > 0.0)
+    {
         warnings.push(format!(
             "state was lost: {} of the acknowledged journal entries",
             grouped(entries as u64)

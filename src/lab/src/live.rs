@@ -2,33 +2,32 @@
 //! of this machine.
 
 use hms_inputs::{InputError, Inputs};
-use hms_machine::Duration;
-use hms_study::statistics::{CONFIDENCE, Estimate, estimate, paired_difference};
-use hms_trial::{Incident, Outcome, Unit};
-use serde::Serialize;
-
 pub use hms_live::{
     Capacity, Limits, LiveError, LiveRun, Measurements, Program, RunSpec, Setting, check, enter,
     run,
 };
+use hms_machine::Duration;
+use hms_study::statistics::{CONFIDENCE, Estimate, estimate, paired_difference};
+use hms_trial::{Incident, ObjectiveKind, Outcome, Unit};
+use serde::Serialize;
 
 /// Figures agree if they differ by at most this share of the simulated one.
 pub const TOLERANCE: f64 = 0.2;
 
 /// The objectives that are compared.
 const OBJECTIVES: [&str; 12] = [
-    "detected",
-    "detection_p50",
-    "detection_p99",
-    "client_outage",
-    "availability",
-    "client_loss",
-    "latency_p50",
-    "latency_p95",
-    "latency_p99",
-    "false_alarms",
-    "stack_messages",
-    "overhead_cpu",
+    ObjectiveKind::Detected.name(),
+    ObjectiveKind::DetectionP50.name(),
+    ObjectiveKind::DetectionP99.name(),
+    ObjectiveKind::ClientOutage.name(),
+    ObjectiveKind::Availability.name(),
+    ObjectiveKind::ClientLoss.name(),
+    ObjectiveKind::LatencyP50.name(),
+    ObjectiveKind::LatencyP95.name(),
+    ObjectiveKind::LatencyP99.name(),
+    ObjectiveKind::FalseAlarms.name(),
+    ObjectiveKind::StackMessages.name(),
+    ObjectiveKind::OverheadCpu.name(),
 ];
 
 /// What a live run of these inputs needs.
@@ -133,7 +132,10 @@ pub fn compare(replicates: &[Replicate], length: Duration) -> Vec<Difference> {
         let calibrated = mean(2);
         let difference = paired_difference(&side(0), &side(1), CONFIDENCE)?;
         // These shares are near one: they are judged by what is missing.
-        let origin = f64::from(matches!(figure, "detected" | "availability"));
+        let origin = f64::from(matches!(
+            ObjectiveKind::named(figure),
+            Some(ObjectiveKind::Detected | ObjectiveKind::Availability)
+        ));
         let verdict = verdict(
             simulated.mean - origin,
             difference,

@@ -237,7 +237,7 @@ impl Search {
     /// Why it is not known.
     pub fn stack(&self, pool: Pool, row: usize) -> Result<Configuration, String> {
         let base = self.base.clone().ok_or(
-            "What the search does not change is not known: its campaign names a stack that \
+            "The other settings are unknown: its campaign names a stack that \
                 is not in its folder.",
         )?;
         // A candidate of a plain scenario's search is a list of overrides.

@@ -16,13 +16,12 @@ use hms_lab::cost::with_largest_preset;
 use hms_machine::Seed;
 use hms_stack::Configuration;
 use hms_study::presets::{
-    DEFAULT, FALLBACKS, FIRST, Harm, OFF, Preset, PresetError, Ranked, find_folder, load_files,
-    load_folder,
+    DEFAULT, FALLBACKS, FIRST, Harm, OFF, Preset, PresetError, Ranked, asked, causes, find_folder,
+    load_files, load_folder, objective, ours, rank, unique,
 };
-use hms_study::presets::{asked, causes, objective, ours, rank, unique};
 use hms_study::statistics::Estimate;
 use hms_study::trials::{Step, measure_scenarios, met_by_all};
-use hms_trial::{DEFINITIONS, Definition, Detail};
+use hms_trial::{DEFINITIONS, Definition, Detail, ObjectiveKind};
 use serde_json::{Map, Value, json};
 
 use crate::built_in::{self, Kind};
@@ -343,7 +342,7 @@ impl Ranking<'_> {
         let mut shown = asked(self.objective);
         if self.inputs.scenario().has_writes() {
             shown.extend(
-                objective("duplicate_writes")
+                Some(ObjectiveKind::DuplicateWrites.definition())
                     .filter(|duplicates| duplicates.name != self.objective.name),
             );
         }

@@ -19,7 +19,7 @@ use hms_study::presets::{DEFAULT, OFF, Preset, load_files, objective, ours, uniq
 use hms_study::statistics::Estimate;
 use hms_study::trials::{Step, measure_scenarios};
 use hms_study::verdict::TargetStatus;
-use hms_trial::{Definition, Detail};
+use hms_trial::{Definition, Detail, ObjectiveKind};
 use serde_json::{Value, json};
 
 use super::{Arguments, chosen, folder_near};
@@ -190,7 +190,7 @@ fn success_rate(error_rate: Estimate) -> Estimate {
 }
 
 fn share() -> &'static Definition {
-    objective("availability").expect("objectives are defined")
+    ObjectiveKind::Availability.definition()
 }
 
 /// A share with enough digits to distinguish it from 100 %.

@@ -3,6 +3,7 @@
 use hms_inputs::OF_STACK;
 use hms_search::Objective;
 use hms_study::campaign::Factor;
+use hms_trial::ObjectiveKind;
 
 /// A name with its unit, if it has one.
 pub(super) fn with_unit(name: &str, unit: &str) -> String {
@@ -11,10 +12,10 @@ pub(super) fn with_unit(name: &str, unit: &str) -> String {
 
 /// What is measured, without its unit.
 pub fn of_objective(objective: &Objective) -> String {
-    match objective.column() {
-        "suspicion_mean" => "Time to suspect a crashed host".to_owned(),
-        "false_positives" => "Wrong alarms".to_owned(),
-        "needless_recoveries" => "Needless recoveries per run".to_owned(),
+    match objective.kind() {
+        Some(ObjectiveKind::SuspicionMean) => "Time to suspect a crashed host".to_owned(),
+        Some(ObjectiveKind::FalsePositives) => "Wrong alarms".to_owned(),
+        Some(ObjectiveKind::NeedlessRecoveries) => "Needless recoveries per run".to_owned(),
         _ => capitalized(&objective.label().replace('_', " ")),
     }
 }

@@ -10,7 +10,7 @@ use hms_study::objectives::place;
 use hms_study::outcomes::Setback;
 use hms_study::presets::{self, FALLBACKS, JUDGED, Preset, objective};
 use hms_study::trials::Step;
-use hms_trial::{DEFINITIONS, Definition};
+use hms_trial::{DEFINITIONS, Definition, ObjectiveKind};
 use serde_json::Value;
 
 use crate::Stop;
@@ -19,13 +19,13 @@ use crate::cost::{self, Expensive, TooLarge};
 
 /// Objectives that the JSON adds to the default ones: they were part of it before the error rate
 /// was, and scripts read them.
-const LEGACY: [&str; 2] = ["availability", "false_positives"];
+const LEGACY: [ObjectiveKind; 2] = [ObjectiveKind::Availability, ObjectiveKind::FalsePositives];
 
 /// The time to restore service, and the share of faults for which it is censored.
-const RESTORE: [&str; 2] = [RESTORE_MEAN, "restore_censored"];
+const RESTORE: [ObjectiveKind; 2] = [ObjectiveKind::RestoreMean, ObjectiveKind::RestoreCensored];
 
 /// What haste gains and costs.
-const HASTE: [&str; 2] = ["suspicion_mean", "needless_recoveries"];
+const HASTE: [ObjectiveKind; 2] = [ObjectiveKind::SuspicionMean, ObjectiveKind::NeedlessRecoveries];
 
 /// The objectives to compare. The more there are, the stricter is the correction.
 #[derive(Clone, Debug, Default)]
@@ -218,14 +218,16 @@ pub fn sides(mut first: Side, mut second: Side, objectives: &Objectives) -> Resu
     let noticed = leave_out_unnoticed(&mut first, &mut second);
     let mut definitions = objectives.definitions();
     if matches!(objectives, Objectives::Default) {
-        definitions
-            .extend(objective("duplicate_writes").filter(|writes| first.has_measured(writes)));
+        definitions.extend(
+            Some(ObjectiveKind::DuplicateWrites.definition())
+                .filter(|writes| first.has_measured(writes)),
+        );
     }
     let Some(comparison) = comparison::compare(&first, &second, &definitions) else {
         let runs = [describe_runs(&first), describe_runs(&second)];
         return Err(Error::NothingInCommon { names: [first.name, second.name], runs });
     };
-    let fallbacks = compare_separately(&first, &second, &[FALLBACKS]).pop();
+    let fallbacks = compare_separately(&first, &second, &[ObjectiveKind::Degraded]).pop();
     let has_default_objectives = matches!(objectives, Objectives::Default);
     let mut restore = Vec::new();
     let mut haste = Vec::new();
@@ -257,7 +259,7 @@ fn leave_out_unnoticed(first: &mut Side, second: &mut Side) -> Noticed {
         .iter()
         .filter_map(|(run, faults)| Some([faults.as_slice(), second.noticed.get(run)?.as_slice()]));
     let noticed = Noticed::of(pairs);
-    let restore = place(RESTORE_MEAN).expect("the objective is defined");
+    let restore = ObjectiveKind::RestoreMean.index();
     for values in first.runs.values_mut().chain(second.runs.values_mut()).flatten() {
         values[restore] = values[restore].map(|mean| noticed.undiluted(mean));
     }
@@ -265,8 +267,8 @@ fn leave_out_unnoticed(first: &mut Side, second: &mut Side) -> Noticed {
 }
 
 /// Compares the objectives of these names, with a correction of their own.
-fn compare_separately(first: &Side, second: &Side, names: &[&str]) -> Vec<Compared> {
-    let objectives: Vec<_> = names.iter().copied().filter_map(objective).collect();
+fn compare_separately(first: &Side, second: &Side, kinds: &[ObjectiveKind]) -> Vec<Compared> {
+    let objectives: Vec<_> = kinds.iter().map(|kind| kind.definition()).collect();
     comparison::compare(first, second, &objectives).map_or_else(Vec::new, |found| found.objectives)
 }
 

@@ -173,7 +173,7 @@ impl Menu<'_> {
             BadInput { fix: format!("{}\n  or go on without it:", first.fix), ..first }
         } else {
             let paths = self.request.paths.iter().map(|path| path.display().to_string());
-            let cause = "there are several environments or namespaces, and a model is of one";
+            let cause = "there are several environments or namespaces, and a model covers only one";
             bad(
                 &Vec::from_iter(paths).join(" "),
                 cause,
@@ -212,7 +212,7 @@ impl Menu<'_> {
             .filter(|(part, at)| !part.outline.is_inert() && !is_offered(*at));
         let rest = BTreeSet::from_iter(rest.map(|(part, _)| part.at.path.display().to_string()));
         if !rest.is_empty() {
-            list += &format!("\n  add those that you apply of {}", summary(&rest, "other file"));
+            list += &format!("\n  if you also deploy them, add {}", summary(&rest, "other file"));
         }
         // A command names only the unread files below its own paths.
         let mut unread = self.found.unknown.clone();

@@ -111,8 +111,8 @@ pub(super) fn notes_on(lock: &Lock) -> Vec<Remark> {
         ));
     }
     if lock.format == Format::Short {
-        let text = "The lock is from an earlier version: it can confirm a guess of a short secret, \
-            and miss a change. Import again.";
+        let text = "The lock is from an earlier version: its readers can test guesses of a short secret, \
+            and the review can miss a change. Import again.";
         texts.push(text.to_owned());
     }
     texts.into_iter().map(|text| Remark { text, place: None }).collect()

@@ -4,7 +4,7 @@ use hms_scenario::model::{FaultKind, Target};
 use hms_study::outcomes::{Figure, Grid, Severity, Side, Size, ranked};
 use hms_study::trials::{Step, run_and_read};
 use hms_study::units::time_text;
-use hms_trial::Trial;
+use hms_trial::{ObjectiveKind, Trial};
 
 use super::error::Error;
 use super::result::{Cell, Example};
@@ -112,7 +112,7 @@ impl Replay {
             let most = most_frequent_first(&reasons).first().copied();
             replay = Some(Replay {
                 arguments: grid.arguments(site, case),
-                error_rate: outcome.objective("client_loss").unwrap_or(0.0),
+                error_rate: outcome.value(ObjectiveKind::ClientLoss).unwrap_or(0.0),
                 mechanism: start_cut_short(&trial)
                     .or_else(|| Some(outcome.diagnosis(&trial.scenario)?.sentence)),
                 failed_at: most

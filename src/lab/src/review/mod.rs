@@ -268,7 +268,7 @@ fn headline(verdict: Verdict, findings: &[Finding], cells: &[Cell]) -> String {
             "Not judged: the files change nothing that the model can test.".to_owned()
         }
         (Verdict::NotJudged, _) => format!(
-            "Not fully judged: {cases} show no significant harm, but do not settle all of the change."
+            "Not fully judged: {cases} show no significant harm, but part of the change could not be judged."
         ),
         (Verdict::NoHarmFound, Some(first)) => format!("No harm found in {cases}, and {first}"),
         (Verdict::NoHarmFound, None) => format!("No harm found in {cases}."),

@@ -70,7 +70,7 @@ impl Review {
         };
         let is_scaled = self.cells.iter().any(|cell| cell.is_scaled);
         let size = if is_scaled {
-            "\nMost cells ran with fewer requests; findings are from the full size."
+            "\nMost of this table was simulated with fewer requests, but the findings with all."
         } else {
             ""
         };

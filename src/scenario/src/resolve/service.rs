@@ -97,7 +97,7 @@ impl Resolver<'_> {
             .map(|service| self.services[*service].as_str())
             .collect();
         let problem = Problem::new("", format!("{message}: {}", names.join(" → ")))
-            .help("remove one of these edges");
+            .help("remove one of these dependencies");
         let (_, place) = named[cycle[0]]
             .iter()
             .find(|(name, _)| name == names[1])

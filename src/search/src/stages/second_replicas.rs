@@ -51,7 +51,7 @@ impl SecondReplicas {
             self.pods_today,
             self.services.join(", ")
         );
-        let unchecked = "Its review comes when you take it, and may add warnings.".to_owned();
+        let unchecked = "It is reviewed once you choose it, which may add warnings.".to_owned();
         [vec![gain], self.warnings.clone(), vec![cost, unchecked]].concat()
     }
 }

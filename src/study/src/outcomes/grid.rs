@@ -218,7 +218,7 @@ pub fn note_on_missing_episodes(scenario: &Scenario) -> Option<String> {
     let lines = Vec::from_iter(kinds.map(|kind| format!("`{} = 1`", kind.name())));
     Some(format!(
         "The model lacks the episodes of faults that pass by themselves, so short timeouts and \
-         hasty probes can look free. Import again, or list these in [episodes] with the other kinds: {}.",
+         hasty probes can look harmless. Import again, or list these in [episodes] with the other kinds: {}.",
         lines.join(", ")
     ))
 }

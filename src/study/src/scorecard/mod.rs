@@ -442,13 +442,6 @@ mod tests {
 
     #[test]
     fn what_is_promised_of_an_objective_is_what_the_scorecard_promises() {
-        let objectives: Vec<&str> = FIGURES.iter().filter_map(|figure| figure.objective).collect();
-        for name in &objectives {
-            assert!(
-                hms_trial::DEFINITIONS.iter().any(|definition| definition.name == *name),
-                "{name}"
-            );
-        }
         let detection = promised(ObjectiveKind::DetectionP99).unwrap();
         assert_eq!(
             (detection.id, detection.text(), detection.limit()),

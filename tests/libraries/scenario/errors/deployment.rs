@@ -347,7 +347,7 @@ fn a_service_that_calls_itself_by_way_of_another_is_reported() {
     18 | call = [{ service = "auth" }]
        |                     ^^^^^^
        = at: service[2].call[0].service
-       = help: remove one of these edges
+       = help: remove one of these dependencies
 
     test.toml: 1 error
     "#);
@@ -364,7 +364,7 @@ fn services_that_wait_for_each_other_at_start_are_reported() {
     18 | needs = ["auth"]
        |          ^^^^^^
        = at: service[2].needs[0]
-       = help: remove one of these edges
+       = help: remove one of these dependencies
 
     test.toml: 1 error
     "#);

@@ -188,7 +188,7 @@ impl SearchResult {
         if shows_time && baseline.censored() + optimized.censored() > 0 {
             notes.push(format!(
                 "Service was not restored by the end of the run after {} of {} faults with your \
-                 settings, and after {} optimized. These censored times count up to that end.",
+                 settings, and after {} optimized. The true times are longer.",
                 baseline.censored(),
                 baseline.len(),
                 optimized.censored()
@@ -338,7 +338,7 @@ impl SearchResult {
             let to_measure = family.to_measure.iter().map(|value| value.text.clone()).collect();
             sections.push(("Assumed values on which the gain depends most".to_owned(), to_measure));
             let weak_points = family.weak_points.iter().map(|point| point.text.clone()).collect();
-            sections.push(("Weak points, which are no part of the gain".to_owned(), weak_points));
+            sections.push(("Weak points, whose remedies the gain above does not include".to_owned(), weak_points));
         }
         sections.retain(|(_, sentences)| !sentences.is_empty());
         sections

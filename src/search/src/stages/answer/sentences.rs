@@ -124,7 +124,7 @@ impl Confirmation {
         let count = self.in_scenario().seeds;
         let seeds = format!("{count} held-out seeds");
         let confirmed = match self.family {
-            Some(_) => format!("in {count} cases whose assumptions the search never met"),
+            Some(_) => format!("in {count} newly drawn cases, which the search never used"),
             None => format!("on {seeds}, which the search never used"),
         };
         let reason = match self.finding {
