@@ -145,7 +145,7 @@ pub fn fix(desk: &Desk, model: &Inputs, risks: &Review, chosen: &[usize], files:
 
 /// Kubernetes for replicas and probes alone, and else the proxy. The export of a mesh writes both.
 fn system_for(confirmed: &hms_search::Recommendation) -> Option<System> {
-    let systems = System::of_stack(confirmed.inputs.stack());
+    let systems = System::all_named(&confirmed.inputs.stack().systems);
     let is_of_pods = confirmed.changes.iter().all(|(scope, ..)| matches!(scope, Scope::Service(_)));
     systems
         .iter()

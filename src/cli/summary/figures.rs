@@ -13,7 +13,7 @@ use super::with_unit;
 /// The objectives of both views, with their labels.
 const MAIN: [(ObjectiveKind, &str); 5] = [
     (ObjectiveKind::ClientLoss, "error rate"),
-    (ObjectiveKind::Goodput, ObjectiveKind::Goodput),
+    (ObjectiveKind::Goodput, "goodput"),
     (ObjectiveKind::LatencyP50, "latency p50"),
     (ObjectiveKind::LatencyP99, "latency p99"),
     (ObjectiveKind::DetectionP99, "time to detect p99"),
@@ -40,7 +40,7 @@ const UNLESS_ZERO: [(ObjectiveKind, &str); 6] = [
     (ObjectiveKind::Degraded, "fallback responses"),
     (ObjectiveKind::StateLost, "state entries lost"),
     (ObjectiveKind::StartedTwice, "duplicate processes"),
-    (ObjectiveKind::Cascades, ObjectiveKind::Cascades),
+    (ObjectiveKind::Cascades, "cascades"),
     (ObjectiveKind::StaleWrites, "stale writes"),
 ];
 

@@ -20,7 +20,7 @@ const BUILT_IN: [(&str, ObjectiveKind); 8] = [
     ("time to mitigate p95", ObjectiveKind::ServiceRecoveryP95),
     ("recovered at first attempt", ObjectiveKind::FirstAttempt),
     ("state entries retained", ObjectiveKind::StateKept),
-    (ObjectiveKind::Cascades, ObjectiveKind::Cascades),
+    ("cascades", ObjectiveKind::Cascades),
     ("circuit breaker CPU", ObjectiveKind::OverheadCpuBreaker),
 ];
 

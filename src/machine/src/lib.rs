@@ -23,6 +23,7 @@ mod reason;
 mod record;
 mod stack_fault;
 pub mod statistics;
+pub mod system;
 mod units;
 
 pub use call::{

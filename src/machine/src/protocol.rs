@@ -2,6 +2,8 @@
 //!
 //! Simulation, search, import and export all ask [`Wire::obstacle`], so they agree.
 
+use crate::system::System;
+
 /// What a service speaks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Protocol {
@@ -100,7 +102,7 @@ impl Obstacle {
 
 /// Whether the system of this name, as a stack file has it, is taken to run Envoy.
 pub fn is_envoy(system: &str) -> bool {
-    matches!(system, "istio" | "envoy" | "gateway-api")
+    System::named(system).is_some_and(System::is_envoy)
 }
 
 impl Wire {
@@ -111,23 +113,26 @@ impl Wire {
         }
         let protocol = self.protocol?;
         let reads_status = matches!(key, "retry.errors" | "retry.unavailable");
-        if system == "grpc" {
-            return (protocol != Protocol::Grpc).then_some(Obstacle::NotGrpc);
-        }
-        if matches!(system, "haproxy" | "nginx") {
-            let resends = reads_status || matches!(key, "retry.timeouts" | "retry.resets");
-            return match protocol {
+        let resends = reads_status || matches!(key, "retry.timeouts" | "retry.resets");
+        let system = System::named(system)?;
+        match system {
+            System::Grpc => (protocol != Protocol::Grpc).then_some(Obstacle::NotGrpc),
+            System::Haproxy | System::Nginx => match protocol {
                 Protocol::Tcp if resends => Some(Obstacle::Tcp),
                 Protocol::Grpc if reads_status => Some(Obstacle::GrpcStatus),
                 Protocol::Http1 | Protocol::Http2 | Protocol::Grpc | Protocol::Tcp => None,
-            };
+            },
+            System::Istio | System::GatewayApi | System::Envoy => {
+                self.obstacle_in_envoy(system, protocol, key)
+            }
+            System::Kubernetes | System::Resilience4j => None,
         }
-        if !is_envoy(system) {
-            return None;
-        }
+    }
+
+    fn obstacle_in_envoy(&self, system: System, protocol: Protocol, key: &str) -> Option<Obstacle> {
         // `RetryStateImpl::wouldRetryFromHeaders` has no condition for UNKNOWN, and an HTTPRoute
         // lists only statuses of HTTP.
-        let has_condition = system != "gateway-api"
+        let has_condition = system != System::GatewayApi
             && self.error_status.is_some_and(|status| status != ErrorStatus::Unknown);
         match protocol {
             Protocol::Tcp if key != "connect_timeout" => Some(Obstacle::Tcp),
@@ -146,10 +151,17 @@ impl Wire {
             return Some(Obstacle::NoProxy);
         }
         let is_of_proxies = key.starts_with("connections.") || key.starts_with("outlier.");
-        let has_key = |system: &&str| match *system {
-            "kubernetes" => false,
-            "grpc" | "resilience4j" => !is_of_proxies,
-            _ => true,
+        let has_key = |system: &&str| match System::named(system) {
+            Some(System::Kubernetes) => false,
+            Some(System::Grpc | System::Resilience4j) => !is_of_proxies,
+            Some(
+                System::Istio
+                | System::GatewayApi
+                | System::Envoy
+                | System::Haproxy
+                | System::Nginx,
+            )
+            | None => true,
         };
         let obstacles = systems
             .iter()

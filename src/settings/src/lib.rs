@@ -12,7 +12,6 @@ pub mod parameters;
 mod row;
 mod script;
 mod symptom;
-mod system;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -26,13 +25,13 @@ use hms_stack::overrides::SCENARIO_SETTINGS;
 pub use hms_stack::{Tunable, Value};
 
 pub use component::Group;
+pub use hms_machine::system::System;
 pub use key::Key;
 pub use row::counter_case::{Cost, Costs, CounterCase};
 pub use row::field::{Encoding, Field, Part};
 pub use row::values::Values;
 pub use row::{Level, Setting};
 pub use symptom::{Healing, Symptom};
-pub use system::System;
 pub use unit::{Unit, value_text};
 
 pub(crate) const ON: Value = Value::Switch(true);
@@ -82,7 +81,7 @@ fn of_system(system: System) -> impl Iterator<Item = &'static Setting> {
 pub fn settings_of(baseline: &Configuration) -> Vec<&'static Setting> {
     let mut settings: Vec<&'static Setting> = Vec::new();
     // Where two systems have a setting, it is that of the one that was named last.
-    for setting in System::of_stack(baseline).into_iter().rev().flat_map(of_system) {
+    for setting in System::all_named(&baseline.systems).into_iter().rev().flat_map(of_system) {
         if settings.iter().all(|known| known.name != setting.name) {
             settings.push(setting);
         }
@@ -102,6 +101,6 @@ pub fn settings_of(baseline: &Configuration) -> Vec<&'static Setting> {
 
 /// The system of the baseline whose files have a setting.
 pub fn system_of(baseline: &Configuration, setting: &Setting) -> Option<System> {
-    let mut known = System::of_stack(baseline).into_iter().rev().flat_map(of_system);
+    let mut known = System::all_named(&baseline.systems).into_iter().rev().flat_map(of_system);
     known.find(|known| known.name == setting.name)?.system()
 }

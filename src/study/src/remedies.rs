@@ -51,7 +51,9 @@ pub fn usual(model: &Inputs, service: &str) -> Vec<Remedy> {
             steps.push((&own, vec![(Key::Budget, Value::Choice("max_unavailable"))]));
         }
     }
-    if stack.systems.is_empty() || System::of_stack(stack).into_iter().any(System::is_envoy) {
+    if stack.systems.is_empty()
+        || System::all_named(&stack.systems).into_iter().any(System::is_envoy)
+    {
         steps.push((
             &calls,
             vec![(Key::OutlierEnabled, Switch(true)), (Key::OutlierEjectedShare, Real(0.5))],

@@ -15,7 +15,7 @@ use hms_machine::format::decimals_for;
 use hms_results::markdown::{code, plain};
 use hms_stack::Configuration;
 use hms_study::presets::scenarios::{Rule, ScenarioRanking, StackResult, TOLERANCE, read};
-use hms_study::presets::{DEFAULT, OFF, Preset, load_files, objective, ours, unique};
+use hms_study::presets::{DEFAULT, OFF, Preset, load_files, ours, unique};
 use hms_study::statistics::Estimate;
 use hms_study::trials::{Step, measure_scenarios};
 use hms_study::verdict::TargetStatus;

@@ -5,10 +5,9 @@ mod report;
 
 use hms_inputs::{InputError, Inputs};
 use hms_machine::Seed;
-use hms_study::noticed::{Noticed, RESTORE_MEAN};
-use hms_study::objectives::place;
+use hms_study::noticed::Noticed;
 use hms_study::outcomes::Setback;
-use hms_study::presets::{self, FALLBACKS, JUDGED, Preset, objective};
+use hms_study::presets::{self, JUDGED, Preset, objective};
 use hms_study::trials::Step;
 use hms_trial::{DEFINITIONS, Definition, ObjectiveKind};
 use serde_json::Value;

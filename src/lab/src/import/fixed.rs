@@ -34,7 +34,7 @@ pub(super) fn mark(texts: &mut Import, inputs: &Inputs, system: System, files: &
     for (kind, key, sample) in KINDS {
         // Another system may carry the calls that this one does not.
         if kind == "all"
-            && System::of_stack(inputs.stack())
+            && System::all_named(&inputs.stack().systems)
                 .into_iter()
                 .filter(|system| *system != System::Kubernetes)
                 .count()

@@ -67,7 +67,9 @@ pub(super) fn set_aside(
             model.scenario().loads.iter().any(|load| load.name == *from)
         }
         // Where only users call a service, its settings name no caller.
-        Scope::Calls { from: None, .. } => System::of_stack(model.stack()) == [System::Kubernetes],
+        Scope::Calls { from: None, .. } => {
+            System::all_named(&model.stack().systems) == [System::Kubernetes]
+        }
         Scope::Service(_) => edit.key == "gateways",
     };
     for service in old.behind_unknown_proxy.symmetric_difference(&new.behind_unknown_proxy) {

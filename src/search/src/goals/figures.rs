@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use hms_machine::statistics::mean;
-use hms_study::objectives::place;
 use hms_study::outcomes::Impact;
 use hms_study::trials::Measured;
 use hms_trial::ObjectiveKind;

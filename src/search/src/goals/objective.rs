@@ -1,7 +1,7 @@
 //! What a search improves: any objective of a trial, with its names and its unit for people.
 
 use hms_machine::format::compact;
-use hms_study::objectives::{self, MAIN, place};
+use hms_study::objectives::{self, MAIN};
 use hms_study::units::{percent, time_text};
 use hms_trial::{ObjectiveKind, Unit};
 use serde::{Deserialize, Serialize};

@@ -33,7 +33,8 @@ impl SearchPlan {
         let is_without_proxy = |system: &System| {
             matches!(system, System::Kubernetes | System::Grpc | System::Resilience4j)
         };
-        let has_proxy = !System::of_stack(self.inputs().stack()).iter().all(is_without_proxy);
+        let has_proxy =
+            !System::all_named(&self.inputs().stack().systems).iter().all(is_without_proxy);
         let mut notes = Vec::new();
         if has_proxy && scenario.loads.iter().any(|load| load.gateways.is_none()) {
             notes.push(
@@ -70,7 +71,7 @@ impl SearchPlan {
 
     /// The writes of users that nginx takes for reads, since it goes by the method.
     fn writes_that_nginx_repeats(&self) -> Vec<String> {
-        let is_nginx = System::of_stack(self.inputs().stack()).contains(&System::Nginx);
+        let is_nginx = System::all_named(&self.inputs().stack().systems).contains(&System::Nginx);
         if !is_nginx || self.criteria.allows_duplicates {
             return Vec::new();
         }
@@ -109,7 +110,7 @@ impl SearchPlan {
                 writes.join(", ")
             ));
         } else if !has("timeout")
-            && System::of_stack(self.inputs().stack()).contains(&System::Istio)
+            && System::all_named(&self.inputs().stack().systems).contains(&System::Istio)
         {
             steps.push(
                 "Timeouts act on none of these calls: see `protocol` and `gateways`.".to_owned(),

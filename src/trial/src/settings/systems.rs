@@ -16,9 +16,8 @@
 //!   and zone. A proxy for all calls between services is at the first load's. A replica that hangs
 //!   still rejects requests at once when its queue is full.
 //! - Kubernetes: A new pod needs another host than the old one, keeps its replica's faults, and
-//!   adds no `replica_seconds`. Programs finish their requests after SIGTERM. Partitions and drains
-//!   evict nothing, and `preStop` does not run for an autoscaler or a probe. Except in gRPC,
-//!   kube-proxy picks a replica for each request.
+//!   adds no `replica_seconds`. Programs finish their requests after SIGTERM. `preStop` does not
+//!   run for a probe. Except in gRPC, kube-proxy picks a replica for each request.
 //! - Endpoints: There is no control plane: each node reports to all callers. So a partition between
 //!   two nodes removes replicas after `endpoints.node_grace`, a lost update is repaired only by the
 //!   next report, and the number of reports grows with the square of the cluster.
@@ -31,7 +30,8 @@
 //! - nginx lacks weights, backup servers, and the separate state of each worker process without a
 //!   `zone`. At most nine servers are tried.
 
-use hms_machine::protocol::{ErrorStatus, Protocol, Wire, is_envoy};
+use hms_machine::protocol::{ErrorStatus, Protocol, Wire};
+use hms_machine::system::System;
 use hms_scenario::model::{Abandoned, Deployment, Health, Scenario, Service, Sidecar};
 use hms_stack::overrides::{CallNames, Settings};
 use hms_stack::{Configuration, Value};
@@ -66,17 +66,21 @@ const UNBALANCED: [(&str, Value); 2] = [
     ("balancing.retry_target", Value::Choice("any")),
 ];
 
+fn systems(stack: &Configuration) -> impl Iterator<Item = System> {
+    stack.systems.iter().filter_map(|name| System::named(name))
+}
+
 pub(super) fn runs_envoy(stack: &Configuration) -> bool {
-    stack.systems.iter().any(|system| is_envoy(system))
+    systems(stack).any(System::is_envoy)
 }
 
 fn runs_istio(stack: &Configuration) -> bool {
-    stack.systems.iter().any(|system| system == "istio")
+    systems(stack).any(|system| system == System::Istio)
 }
 
 /// The systems that act on calls.
-pub(super) fn of_calls(stack: &Configuration) -> impl Iterator<Item = &str> {
-    stack.systems.iter().map(String::as_str).filter(|system| *system != "kubernetes")
+pub(super) fn of_calls(stack: &Configuration) -> impl Iterator<Item = System> {
+    systems(stack).filter(|system| *system != System::Kubernetes)
 }
 
 /// The value of a switch for a call with these settings.
@@ -88,7 +92,7 @@ pub(super) fn is_on(settings: &Settings, name: &str, of_stack: bool) -> bool {
 pub(super) fn can_act(stack: &Configuration, wire: &Wire, settings: &Settings, name: &str) -> bool {
     let is_kept_by_nginx = wire.has_unsafe_method()
         && RESENDS.contains(&name)
-        && of_calls(stack).eq(["nginx"])
+        && of_calls(stack).eq([System::Nginx])
         && !is_on(settings, "retry.non_idempotent", stack.retry.non_idempotent);
     !is_kept_by_nginx && wire.obstacle_under(&stack.systems, name).is_none()
 }
@@ -135,7 +139,7 @@ pub(super) fn deployment(
     // Shedding is the part of HMS's own stack that runs in the server and knows deadlines.
     let abandoned = if is_on(&overrides, "shedding.enabled", stack.shedding.enabled) {
         Abandoned::Deadline
-    } else if service.server.protocol.is_none() && of_calls(stack).eq(["grpc"]) {
+    } else if service.server.protocol.is_none() && of_calls(stack).eq([System::Grpc]) {
         Abandoned::Cancel
     } else {
         Abandoned::Continue
@@ -143,15 +147,13 @@ pub(super) fn deployment(
     // HMS's own probes come with a thread that responds to them.
     let has_own_probes =
         stack.checks.enabled || (stack.supervisor.enabled && stack.supervisor.verify);
-    let is_load_balancer =
-        |system: &String| matches!(system.as_str(), "haproxy" | "nginx" | "envoy");
     Deployment {
         abandoned,
         health: if has_own_probes { Health::Thread } else { Health::Workers },
         has_long_connections: has_long_connections(stack, service),
         sidecar: sidecar(stack, service),
         shares_proxy: !stack.systems.is_empty()
-            && stack.systems.iter().all(is_load_balancer)
+            && systems(stack).all(System::is_proxy)
             && !stack.balancing.per_caller
             && !has_own_probes,
         ..super::workloads::deployment(scenario, stack, service, &overrides)
@@ -164,8 +166,8 @@ fn has_long_connections(stack: &Configuration, service: &Service) -> bool {
         && !service.external
         && service.lease.is_none()
         && service.server.max_connection_age.is_none_or(|age| !age.is_zero())
-        && stack.systems.iter().any(|system| system == "kubernetes")
-        && of_calls(stack).all(|system| system == "resilience4j")
+        && systems(stack).any(|system| system == System::Kubernetes)
+        && of_calls(stack).all(|system| system == System::Resilience4j)
 }
 
 fn sidecar(stack: &Configuration, service: &Service) -> Option<Sidecar> {

@@ -7,6 +7,7 @@ mod script;
 #[cfg(test)]
 mod tests;
 
+use hms_machine::system::System;
 use std::fmt::Write as _;
 
 use hms_scenario::Problem;
@@ -20,8 +21,15 @@ pub use extends::{FindParent, StackError, StackFiles, StackText};
 pub use script::{SCRIPT_ENDING, render_script};
 
 /// The real systems that `system` may name.
-pub const SYSTEMS: [&str; 8] =
-    ["kubernetes", "istio", "gateway-api", "envoy", "haproxy", "nginx", "resilience4j", "grpc"];
+pub const SYSTEMS: [&str; System::ALL.len()] = {
+    let mut names = [""; System::ALL.len()];
+    let mut index = 0;
+    while index < names.len() {
+        names[index] = System::ALL[index].name();
+        index += 1;
+    }
+    names
+};
 
 /// The format's version; files state it as `version`.
 const VERSION: i64 = 1;

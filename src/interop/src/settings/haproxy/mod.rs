@@ -23,7 +23,7 @@ mod syntax;
 mod tests;
 
 use hms_machine::Duration;
-use hms_machine::protocol::{Protocol, Wire, is_envoy};
+use hms_machine::protocol::{Protocol, Wire};
 
 use self::backends::{Backend, CONDITIONS, Options, Server, ServerOptions, Stated};
 pub(super) use self::export::export;
@@ -154,7 +154,7 @@ fn protocol(
     let may_be_http = known
         .iter()
         .any(|operation| operation.wire.method.is_some() || operation.wire.path.is_some())
-        || found.systems.iter().any(|system| is_envoy(system.name()));
+        || found.systems.iter().any(|system| system.is_envoy());
     (!may_be_http).then_some(Protocol::Tcp)
 }
 

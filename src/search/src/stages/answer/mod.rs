@@ -338,7 +338,10 @@ impl SearchResult {
             let to_measure = family.to_measure.iter().map(|value| value.text.clone()).collect();
             sections.push(("Assumed values on which the gain depends most".to_owned(), to_measure));
             let weak_points = family.weak_points.iter().map(|point| point.text.clone()).collect();
-            sections.push(("Weak points, whose remedies the gain above does not include".to_owned(), weak_points));
+            sections.push((
+                "Weak points, whose remedies the gain above does not include".to_owned(),
+                weak_points,
+            ));
         }
         sections.retain(|(_, sentences)| !sentences.is_empty());
         sections

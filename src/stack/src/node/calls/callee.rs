@@ -2,7 +2,7 @@
 
 use std::ops::{Index, IndexMut};
 
-use hms_machine::protocol::is_envoy;
+use hms_machine::system::System;
 use hms_machine::{
     AgentId, CallEnd, CallOutcome, CallSource, Duration, Instant, Purpose, Reason, ServiceId,
 };
@@ -245,7 +245,10 @@ impl Callee {
         let turn = Turn {
             previous: constraints.previous,
             last: self.pool.last,
-            independent_draws: systems.iter().any(|system| system == "haproxy" || is_envoy(system)),
+            independent_draws: systems
+                .iter()
+                .filter_map(|name| System::named(name))
+                .any(|system| system == System::Haproxy || system.is_envoy()),
         };
         let now = cx.now;
         let draw = &mut cx.draw_at(ROUTE, ordinal);

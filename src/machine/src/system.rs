@@ -1,7 +1,5 @@
 //! The real systems whose settings HMS knows.
 
-use hms_stack::Configuration;
-
 /// A system whose settings can be imported and exported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum System {
@@ -37,7 +35,7 @@ impl System {
     ];
 
     /// Its name in a stack file and on the command line.
-    pub fn name(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             System::Kubernetes => "kubernetes",
             System::Istio => "istio",
@@ -60,13 +58,20 @@ impl System {
         System::ALL.into_iter().find(|system| system.name() == name)
     }
 
-    /// Those that a stack stands for, in its order; none for HMS's own stack.
-    pub fn of_stack(stack: &Configuration) -> Vec<System> {
-        stack.systems.iter().filter_map(|name| System::named(name)).collect()
+    /// Those that a stack's `systems` name, in their order; none for HMS's own stack.
+    pub fn all_named(names: &[String]) -> Vec<System> {
+        names.iter().filter_map(|name| System::named(name)).collect()
     }
 
     /// Whether its calls pass through Envoy.
     pub fn is_envoy(self) -> bool {
-        hms_machine::protocol::is_envoy(self.name())
+        match self {
+            System::Istio | System::GatewayApi | System::Envoy => true,
+            System::Kubernetes
+            | System::Haproxy
+            | System::Nginx
+            | System::Resilience4j
+            | System::Grpc => false,
+        }
     }
 }
