@@ -556,7 +556,7 @@ fn value_of(
         ("case", Some(variant)) => Ok(Value::Text(variant.to_owned())),
         ("case", None) => unknown("the campaign has no cases"),
         _ => unknown(
-            "names begin with `scenario.` or `stack.`; strings need quotes; `variant` and `scenario` \
+            "names begin with `scenario.` or `stack.`; strings need quotes; `case` and `scenario` \
              are names by themselves",
         ),
     }
