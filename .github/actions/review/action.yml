@@ -9,7 +9,7 @@ inputs:
     description: Files or folders with all settings of the system, one on each line.
     required: true
   accept:
-    description: The ids of harmful changes that you want to keep.
+    description: The ids of harmful changes that you want to keep, as after `--accept`.
     required: false
   archive:
     description: The path of an HMS archive. Without it, the action installs its own release.

@@ -268,7 +268,7 @@ impl View {
         Some(finding.map_or(&run.story.sentence, |(_, sentence)| sentence))
     }
 
-    /// Tells the user what went wrong. The message stays until it is dismissed.
+    /// Tells the user what went wrong. The message does not time out.
     pub fn show_error(&mut self, text: impl Into<String>) {
         self.add_message(Message { is_error: true, text: wording::in_app(&text.into()) });
     }

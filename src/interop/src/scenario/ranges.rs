@@ -29,6 +29,7 @@ const QUEUEING_UNSEEN: f64 = 0.08;
 const QUEUEING_MAX: f64 = 0.3;
 /// Queueing varies by more than its mean, so its mean is at most this share of the standard
 /// deviation of the own times.
+/// [`QUEUEING_UNSEEN`] is always allowed.
 const QUEUEING_PER_DEVIATION: f64 = 0.8;
 /// A scenario shortens its waits to make room for queueing. Where they are too short for that, the
 /// latency may grow by this share.

@@ -39,7 +39,7 @@ pub enum Objectives {
 }
 
 impl Objectives {
-    /// The objectives of these names, each once; the default ones if there is no name.
+    /// The these objectives, each once; the default ones if there is no name.
     ///
     /// # Errors
     /// [`Error::UnknownObjective`].
@@ -265,7 +265,7 @@ fn leave_out_unnoticed(first: &mut Side, second: &mut Side) -> Noticed {
     noticed
 }
 
-/// Compares the objectives of these names, with a correction of their own.
+/// Compares these objectives, with a correction of their own.
 fn compare_separately(first: &Side, second: &Side, kinds: &[ObjectiveKind]) -> Vec<Compared> {
     let objectives: Vec<_> = kinds.iter().map(|kind| kind.definition()).collect();
     comparison::compare(first, second, &objectives).map_or_else(Vec::new, |found| found.objectives)
