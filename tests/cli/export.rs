@@ -174,7 +174,7 @@ fn all_kinds_of_a_method_get_its_change_and_the_verdict_is_measured_for_that() {
         "calls to store (Get): retry.errors = true (the search had false)",
         "outlier.enabled = true: gRPC has no such setting",
         "Measured again",
-        "The gain is confirmed in 40 cases",
+        "The gain is confirmed in 40 newly drawn cases",
         "git apply changes.diff",
     ] {
         assert!(exported.stderr.contains(part), "no `{part}` in:\n{}", exported.stderr);

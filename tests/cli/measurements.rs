@@ -81,7 +81,7 @@ fn cpu_time_beyond_the_traced_times_is_left_out_and_reported() {
     let bench = with_spans(10);
     write_panel(&bench, "cpu.csv", START, "0.9,0.01");
     let (report, _) = import(&bench, &["spans.csv", "cpu.csv"]);
-    assert!(report["assumed"].to_string().contains("to keep the traced latencies: web 0.0"));
+    assert!(report["assumed"].to_string().contains("latencies match the traces: web 0.0"));
 }
 
 #[test]
