@@ -5,6 +5,7 @@
 //! | `run`, `sweep`, `search` | 4d428a0 | `hms run`, `sweep` and `evolve` of a scenario of three nodes and twelve seconds, each file compressed |
 //! | `results-02af012d.tar.gz` | 02af012d | the same three |
 //! | `results-76e678f1.tar.gz` | 76e678f1 | the same three, a half-run plan of the sweep, and the export of the search `reads` |
+//! | `results-3afab48b.tar.gz` | 3afab48b | the same three, a run with a script for every decision, and a search that was interrupted |
 //! | `searches-76e678f1.tar.gz` | 76e678f1 | two searches of a scenario under Istio, which recommend retries |
 //! | `imports-33ff8902.tar.gz` | 33ff8902 | the tutorial's import with its lock, a review and a search of it, and a search with two objectives |
 //! | `bundle` | 02af012d | a complete plan |
@@ -44,8 +45,13 @@ fn extracted(name: &str) -> Bench {
 }
 
 /// For each release, a folder to work in with the stored folder of this name.
-fn releases(name: &str) -> [Bench; 3] {
-    [stored(name), extracted("results-02af012d"), extracted("results-76e678f1")]
+fn releases(name: &str) -> [Bench; 4] {
+    [
+        stored(name),
+        extracted("results-02af012d"),
+        extracted("results-76e678f1"),
+        extracted("results-3afab48b"),
+    ]
 }
 
 fn toml_files(folder: &Path) -> Vec<String> {
@@ -78,6 +84,7 @@ fn a_stored_run_is_exported_with_columns_that_came_later_empty() {
     for (bench, trace_hash) in releases("run").into_iter().zip([
         "756d85585dbffff5",
         "144c414235eb4652",
+        "5f1f16fc3d10bca9",
         "5f1f16fc3d10bca9",
     ]) {
         for table in ["runs", "loads", "latencies", "incidents", "series", "events"] {
@@ -285,7 +292,7 @@ fn a_replay_that_differs_says_how_to_install_the_program_of_the_run() {
 
 #[test]
 fn the_input_files_of_every_release_are_accepted() {
-    for commit in ["4d428a0", "02af012d", "76e678f1"] {
+    for commit in ["4d428a0", "02af012d", "76e678f1", "3afab48b"] {
         let bench = extracted(&format!("experiments-{commit}"));
         let files = toml_files(&bench.path("experiments"));
         assert!(files.len() > 60, "{commit}");
@@ -425,4 +432,33 @@ fn a_point_of_a_stored_front_is_confirmed_and_found_by_its_keys_from_then_on() {
     }
     fs::write(&file, stored.to_string()).unwrap();
     assert_eq!(json_of(&bench, "evolve front --point 1")["changes"], picked["changes"]);
+}
+
+#[test]
+fn a_stored_run_with_a_script_keeps_its_figures_and_its_script_runs_today() {
+    let bench = extracted("results-3afab48b");
+    let row =
+        |run, table| bench.hms(&["export", run, "--table", table, "--format", "jsonl"]).json();
+    let error_rate = row("scripted", "runs")["client_loss"].as_f64().unwrap();
+    assert!((error_rate - 0.2021).abs() < 5e-5, "{error_rate}");
+    bench.hms(&["plot", "scripted"]).ok();
+
+    let stored = json_of(&bench, "run stalls.toml --stack scripted/stack.toml --out stored");
+    json_of(&bench, "run stalls.toml --stack policy.toml --out written");
+    assert_eq!(
+        row("stored", "runs")["trace_hash"],
+        row("written", "runs")["trace_hash"],
+        "{stored}"
+    );
+    assert_eq!(row("stored", "incidents")["recoveries"], 1);
+}
+
+#[test]
+fn an_interrupted_search_of_a_release_has_its_tables_and_is_finished_today() {
+    let bench = extracted("results-3afab48b");
+    assert!(bench.hms(&["export", "unfinished", "--table", "history"]).ok().lines().count() > 1);
+
+    let search = "evolve stalls.toml --genes supervisor --trials 100 --no-stress";
+    let answer = json_of(&bench, &format!("{search} --out unfinished --resume"));
+    assert_eq!(answer["verdict"], "confirmed", "{answer:#}");
 }
