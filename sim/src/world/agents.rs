@@ -103,8 +103,10 @@ pub(crate) struct Instance {
     pub(super) busy: u32,
     /// Requests that wait on a process that is stuck.
     pub(super) stuck: Vec<JobKey>,
-    /// Whether a readiness probe waits on it too.
-    pub(super) has_stuck_probe: bool,
+    /// The latest probe of each kind that waits on it too, and since when.
+    pub(super) stuck_probes: Vec<(hms_machine::Probe, Instant)>,
+    /// Whether it would be ready if it were not stuck.
+    is_startup_stuck: bool,
     /// Probes that wait for a worker, and since when.
     pub(super) checks: VecDeque<(hms_machine::Probe, Instant)>,
     /// Responses to probes that a fault holds back, each with when it is due.
@@ -181,7 +183,8 @@ impl Instance {
             time_needed: Duration::ZERO,
             busy: 0,
             stuck: Vec::new(),
-            has_stuck_probe: false,
+            stuck_probes: Vec::new(),
+            is_startup_stuck: false,
             checks: VecDeque::new(),
             late_checks: Vec::new(),
             deep_check: DeepCheck::default(),
@@ -382,6 +385,13 @@ impl<M: Machine> World<M> {
         }
     }
 
+    /// Finishes a start that a hang has held up.
+    pub(super) fn resume_startup(&mut self, id: InstanceId, kernel: &mut Kernel) {
+        if self.instances[id.index()].is_startup_stuck {
+            self.become_ready(id, kernel);
+        }
+    }
+
     /// Asks one replica of each service that must be there first.
     pub(super) fn ping_dependencies(&mut self, id: InstanceId, kernel: &mut Kernel) {
         let scenario = self.scenario.clone();
@@ -463,6 +473,13 @@ impl<M: Machine> World<M> {
     fn become_ready(&mut self, id: InstanceId, kernel: &mut Kernel) {
         let service = self.place(id).service.index();
         let agent = &mut self.instances[id.index()];
+        // A stuck process cannot finish its start. The first start only sets the cluster up, so a
+        // hang during it stands for one of the running replica.
+        agent.is_startup_stuck = agent.hangs() && agent.start > 1;
+        if agent.is_startup_stuck {
+            return;
+        }
+
         agent.process = Process::Ready;
         if agent.start == 1 {
             self.startup.replica_ready(kernel.now());
@@ -537,7 +554,8 @@ impl<M: Machine> World<M> {
         instance.life += 1;
         instance.waiting.clear();
         instance.stuck.clear();
-        instance.has_stuck_probe = false;
+        instance.stuck_probes.clear();
+        instance.is_startup_stuck = false;
         instance.checks.clear();
         instance.late_checks.clear();
         instance.deep_check = DeepCheck::default();

@@ -624,7 +624,8 @@ impl<M: Machine> World<M> {
         for job in std::mem::take(&mut self.instances[id.index()].stuck) {
             self.job_worked(job, kernel);
         }
-        self.answer_stuck_probe(id, kernel);
+        self.answer_stuck_probes(id, kernel);
+        self.resume_startup(id, kernel);
         self.answer_checks(id, None, kernel);
         self.stop_if_idle(id, kernel);
     }

@@ -1,10 +1,10 @@
 //! Probes of a node to its own agents.
 //!
 //! Liveness and readiness cost no work. They wait behind the requests that came before them, unless
-//! the service has a thread for them or they only connect ([`Health`]). A stuck process responds to
-//! neither, but its host still accepts connections.
-//! Readiness is asked over a connection, which waits and is answered when the process runs again.
-//! It passes only if the `readiness_needs` of the service respond as well.
+//! the service has a thread for them or they only connect ([`Health`]). The host of a stuck process
+//! still accepts connections, so both probes wait, and are answered when the process runs again.
+//! Readiness passes only if the `readiness_needs` of the service respond as well.
+//!
 //! A probe of work is a synthetic request that has the work and wait of the service's first
 //! operation. It goes through the agent's own queue, workers and processor, fails and hangs like
 //! any other, and leaves no trace: it calls no other service, writes nothing and belongs to no
@@ -57,8 +57,12 @@ impl<M: Machine> World<M> {
             Probe::Liveness | Probe::Readiness if ready && health == Health::Workers => {
                 self.queue_check(id, probe, kernel)
             }
-            Probe::Liveness if stuck => {}
-            Probe::Readiness if stuck => self.instances[id.index()].has_stuck_probe = true,
+            Probe::Liveness | Probe::Readiness if stuck => {
+                // The response to the latest probe stands for those to the earlier ones.
+                let waiting = &mut self.instances[id.index()].stuck_probes;
+                waiting.retain(|(earlier, _)| *earlier != probe);
+                waiting.push((probe, kernel.now()));
+            }
             Probe::Liveness => self.probed(id, probe, true, Duration::ZERO, kernel),
             Probe::Readiness => self.probed(id, probe, ready, Duration::ZERO, kernel),
             Probe::Work => self.probe_work(id, kernel),
@@ -99,12 +103,11 @@ impl<M: Machine> World<M> {
         }
     }
 
-    /// A process that was stuck responds to the readiness probe that has waited for it.
-    pub(super) fn answer_stuck_probe(&mut self, id: InstanceId, kernel: &mut Kernel) {
-        let agent = &mut self.instances[id.index()];
-        if std::mem::take(&mut agent.has_stuck_probe) {
-            let ready = agent.ready();
-            self.probed(id, Probe::Readiness, ready, Duration::ZERO, kernel);
+    /// A process that was stuck responds to the probes that have waited for it.
+    pub(super) fn answer_stuck_probes(&mut self, id: InstanceId, kernel: &mut Kernel) {
+        for (probe, arrived) in std::mem::take(&mut self.instances[id.index()].stuck_probes) {
+            let ok = probe == Probe::Liveness || self.instances[id.index()].ready();
+            self.probed(id, probe, ok, kernel.now() - arrived, kernel);
         }
     }
 

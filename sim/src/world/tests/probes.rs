@@ -68,6 +68,15 @@ fn a_stuck_agent_does_not_respond() {
 }
 
 #[test]
+fn a_process_that_wakes_answers_the_probes_that_have_waited() {
+    let simulation = scripted(inject_fault(idle(0.01), FaultKind::Hang, 0, 5, 0.5), curious);
+    for question in [Probe::Liveness, Probe::Readiness] {
+        let late = (Instant::ZERO + MILLIS(5_500), question, true, MILLIS(500));
+        assert!(toy(&simulation, 0).probed().contains(&late), "{question:?}");
+    }
+}
+
+#[test]
 fn work_that_was_stuck_completes_late() {
     let mut scenario = inject_fault(idle(0.01), FaultKind::Hang, 0, 5, 2.5);
     scenario.services[0].workers = 1;

@@ -53,6 +53,8 @@ pub(super) struct Process {
     pub(super) hangs: Vec<FaultId>,
     /// It has spoken, so it has asked the kernel to end it with its parent.
     has_reported: bool,
+    /// It is the first process of its agent, which a hang stops only once it is ready.
+    is_first: bool,
 }
 
 pub(super) enum Phase {
@@ -88,7 +90,9 @@ impl Process {
 
     /// Stops it if it is to hang, but not before it is sure to end with its parent.
     pub(super) fn stop_if_hung(&self) {
-        if self.has_reported && !self.hangs.is_empty() {
+        let is_being_set_up =
+            self.is_first && !matches!(self.phase, Phase::Ready | Phase::Stopping);
+        if self.has_reported && !is_being_set_up && !self.hangs.is_empty() {
             self.signal(Signal::STOP);
         }
     }
@@ -174,6 +178,7 @@ impl Driver {
                 replicating,
                 hangs: Vec::new(),
                 has_reported: false,
+                is_first: start == 1,
             },
         );
         self.inject_into_new_process(agent, start);
@@ -235,6 +240,7 @@ impl Driver {
         };
         let Some(&service) = self.setup.service(agent).needs.get(need) else {
             self.process(agent).phase = Phase::Ready;
+            self.process(agent).stop_if_hung();
             self.observe(Observation::Agent(agent, AgentStep::Ready));
             self.notify(agent, AgentEvent::Ready);
             self.flush_journal(agent);
