@@ -1,5 +1,9 @@
 //! Continuous optimization: the leader watches the conditions, and asks a planner for better
-//! parameters when they have changed.
+//! parameters when they have changed and requests fail that its genes could save.
+//!
+//! Its genes are those of calls, which need a replica to go to. So errors are a reason to plan at
+//! once only while every service has one. The errors of an outage are left to the supervisor, unless
+//! they keep coming back.
 //!
 //! The planner is outside the stack, and is not trusted: its response is cut to one step for each
 //! parameter, and is then a push like any other. After a step that has stayed, the planner is asked
@@ -30,9 +34,9 @@ parameters! {
     /// Parameters of continuous optimization.
     pub struct OptimizerConfiguration("optimizer") {
         enabled: bool = switch(false),
-            "The leader has better parameters searched on a twin of the cluster when load, \
-             network or error rate change, and rolls them out; switches `rollout` and `metrics` \
-             on.";
+            "The leader has better parameters searched on a twin of the cluster when requests \
+             fail under a new load, network or error rate, and rolls them out; switches `rollout` \
+             and `metrics` on.";
         apply: bool = switch(true),
             "Rolls out what the planner proposes; off: advice mode, which only reports it.";
         scope: OptimizerScope = choice(OptimizerScope::NAMES, OptimizerScope::All.name()),
@@ -71,6 +75,10 @@ const GENES: [&str; 7] = [
 ];
 /// A step may be stopped by chance, or because a fault came between. So many are tried in a row.
 const TRIES: u32 = 3;
+/// Even to save all of so few failed requests is within two standard errors of saving none.
+pub const BY_CHANCE: u64 = 4;
+/// Errors recur once so many of the last eight windows have had some. One outage can touch two.
+const RECURRING_WINDOWS: u32 = 3;
 /// Smaller differences of a share are taken for chance.
 const SHARE_MIN: f64 = 0.06;
 /// The same for round trips, in seconds.
@@ -185,6 +193,8 @@ struct Window {
     /// Responses of each node, and the sum of their round trips.
     responses: BTreeMap<NodeId, (u64, Duration)>,
     losses: Losses,
+    /// Whether a service was without any ready replica.
+    had_outage: bool,
 }
 
 /// The leader's optimizer.
@@ -196,6 +206,8 @@ pub(crate) struct Optimizer {
     planned: Option<Conditions>,
     /// Plans that may still be made under these conditions without a step that stays.
     tries: u32,
+    /// A bit for each of the last eight windows since the last plan: whether requests failed in it.
+    failing_windows: u8,
 }
 
 impl Optimizer {
@@ -204,6 +216,11 @@ impl Optimizer {
         let responses = self.window.responses.entry(node).or_default();
         *responses = (responses.0 + 1, responses.1 + round_trip);
         self.window.losses = [self.window.losses, losses].into_iter().sum();
+    }
+
+    /// A service has no ready replica.
+    pub(crate) fn note_outage(&mut self) {
+        self.window.had_outage = true;
     }
 
     /// Called before each poll, with the loads and failures that the metrics have `measured` unless
@@ -218,8 +235,9 @@ impl Optimizer {
             self.window.polls += 1;
             return None;
         }
+
         self.since = Some(now);
-        let Window { polls, responses, losses } =
+        let Window { polls, responses, losses, had_outage } =
             std::mem::replace(&mut self.window, Window { polls: 1, ..Window::default() });
         let measured =
             measured.filter(|measured| !measured.loads.is_empty() && !responses.is_empty())?;
@@ -235,10 +253,21 @@ impl Optimizer {
             client_loss: losses.share(),
             ..measured
         };
+
+        self.failing_windows = self.failing_windows << 1 | u8::from(losses.lost > 0);
+        let do_errors_recur =
+            losses.lost > 0 && self.failing_windows.count_ones() >= RECURRING_WINDOWS;
+        let has_evidence = (losses.lost > BY_CHANCE && !had_outage) || do_errors_recur;
+        // A step that has just been made is followed up without further evidence.
+        if !has_evidence && self.tries == 0 {
+            return None;
+        }
+
         let are_new =
             self.planned.as_ref().is_none_or(|planned| configuration.differ(planned, &conditions));
         self.tries = if are_new { TRIES } else { self.tries }.checked_sub(1)?;
         self.planned = Some(conditions.clone());
+        self.failing_windows = 0;
         Some((conditions, are_new))
     }
 
@@ -258,8 +287,9 @@ impl Optimizer {
 mod tests {
     use super::*;
 
-    #[test]
-    fn the_planner_is_asked_at_first_and_when_the_load_has_changed() {
+    /// The seconds at which the planner is asked. The load doubles at 45 s, and requests fail until
+    /// the second `errors_until`.
+    fn plans(errors_until: u64, has_outages: bool) -> Vec<u64> {
         let mut optimizer = Optimizer::default();
         let asks = |second: &u64| {
             let rate = if *second < 45 { 100.0 + (second % 7) as f64 } else { 200.0 };
@@ -273,10 +303,27 @@ mod tests {
                 )
                 .is_some();
             optimizer.ended(ChangeId::OPTIMIZER, ChangeStep::Kept);
-            optimizer.record_poll(NodeId(1), Duration::ZERO, Losses::default());
+
+            let losses = Losses { requests: 100, lost: u64::from(*second < errors_until) };
+            optimizer.record_poll(NodeId(1), Duration::ZERO, losses);
+            if has_outages {
+                optimizer.note_outage();
+            }
             asks
         };
-        assert_eq!((0..100).filter(asks).collect::<Vec<_>>(), [10, 50]);
+        (0..100).filter(asks).collect()
+    }
+
+    #[test]
+    fn while_requests_fail_the_planner_is_asked_at_first_and_when_the_load_has_changed() {
+        assert_eq!(plans(100, false), [10, 50]);
+        assert_eq!(plans(0, false), [0; 0]);
+    }
+
+    #[test]
+    fn outages_lead_to_a_plan_only_when_they_recur() {
+        assert_eq!(plans(15, true), [0; 0]);
+        assert_eq!(plans(100, true), [30, 60]);
     }
 
     #[test]

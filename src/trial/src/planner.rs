@@ -24,13 +24,11 @@ use hms_scenario::model::{
 use hms_sim::cluster::topology::Topology;
 use hms_sim::kernel::Limits;
 use hms_sim::world::{Setup, World};
+use hms_stack::optimizer::BY_CHANCE;
 use hms_stack::{Configuration, Node, document};
 
 /// Time for queues and estimates to settle after the agents have started.
 const SETTLING: Duration = Duration::from_secs(4);
-
-/// The optimizer rejects a proposal that saves no more requests than this.
-const BY_CHANCE: u64 = 4;
 
 /// Answers a request of the optimizer.
 pub(crate) fn plan(

@@ -94,15 +94,21 @@ impl Leader {
     }
 
     /// Asks all nodes for their status, and the planner for a plan if the optimizer wants one.
+    /// `has_outage`: a service has no ready replica.
     pub(crate) fn poll(
         &mut self,
         configuration: &OptimizerConfiguration,
+        has_outage: bool,
         measure: impl FnOnce() -> Option<metrics::Conditions>,
         cx: &mut Context<'_, impl From<RolloutMessage>>,
     ) {
         let mut delay = POLL_IDLE;
         if configuration.enabled {
             delay = POLL_BUSY;
+            if has_outage {
+                self.optimizer.note_outage();
+            }
+
             let measured = if self.controller.is_idle() { measure() } else { None };
             let measured = measured.map(|measured| Conditions {
                 failures: measured.services.iter().map(|service| service.agent_failures).collect(),

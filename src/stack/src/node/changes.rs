@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use hms_machine::change::Instruction;
-use hms_machine::{AgentId, Component, Input, NodeId, Probe, StateSource};
+use hms_machine::{AgentId, Component, Input, NodeId, Probe, ServiceId, StateSource};
 
 use super::message::StackMessage;
 use super::{Cx, Node};
@@ -99,8 +99,11 @@ impl Node {
         if let Some(leader) = leader_of(&mut self.changes).filter(|one| one.deadline() <= now) {
             let optimizer = &self.configuration.optimizer;
             let reports = self.measured.as_ref().map(|measured| &measured.reports);
+            let mut services = (0..self.directory.services.len()).map(ServiceId::from_index);
+            let has_outage = services.any(|service| !self.peers.has_ready(service));
             leader.poll(
                 optimizer,
+                has_outage,
                 || reports?.conditions(&self.directory, optimizer.window, now),
                 cx,
             );
