@@ -166,7 +166,11 @@ impl RingWatch {
         cx: &mut Context<'_, impl From<WatchMessage>>,
     ) -> Vec<News> {
         let mut news = Vec::new();
-        let delay = self.delay(cx.now);
+        // An ingress node sends no heartbeats, so its detector's timer shows how late it runs.
+        let delay = match self.detector.deadline() {
+            Some(due) if self.ring.is_ingress() => cx.now.saturating_since(due),
+            Some(_) | None => self.delay(cx.now),
+        };
         match &mut self.links {
             Some(links) if delay > self.lateness => links.stopped(cx.now),
             Some(links) => links.observe_timer(delay, cx.now),
