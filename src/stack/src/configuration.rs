@@ -158,7 +158,7 @@ impl Configuration {
             history: self.history,
             aggregation: self.aggregation,
             alerts: self.alerts,
-            sends_liveness_probes: !self.supervisor.enabled,
+            sends_liveness_probes: !(self.supervisor.enabled && self.supervisor.verify),
             measures_journals: self.state.enabled,
         }
     }

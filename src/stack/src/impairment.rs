@@ -106,8 +106,8 @@ impl<M: Impairable> Impairment<M> {
             return None;
         }
         let mut findings = std::mem::take(&mut self.findings);
-        // A dead supervisor sends no liveness probes, so every agent has seemed to hang. Its
-        // next probes find those that do.
+        // Responses to liveness probes were held back, so an agent may only have seemed to hang.
+        // The next probes find those that do.
         findings.retain(|finding| !matches!(finding, Finding::Degraded(_, Cause::Hang)));
         // What was found about a process that has ended says nothing about the next one.
         for input in &self.supervisor {

@@ -214,6 +214,9 @@ impl<'a> Outage<'a> {
             Some(Cause::Crash | Cause::OutOfMemory | Cause::CrashLoop | Cause::Poison) => {
                 Reason::Other("until the process ends")
             }
+            Some(Cause::StartFailed) if self.episode.kind == "hang" => {
+                self.settings(&["supervisor.start_patience"])
+            }
             Some(Cause::StartFailed) => self.settings(&["supervisor.start_timeout"]),
             None if self.episode.restore_parts[1] == 0.0 => {
                 Reason::Other("the replica is back before any alarm")
@@ -265,9 +268,15 @@ impl<'a> Outage<'a> {
                 self.settings(&["supervisor.leader_stable", "placement.patience"])
             }
             Some((_, Cause::NodeDown | Cause::ZoneDown)) => self.settings(&["placement.patience"]),
+            Some((Rung::Relocate, Cause::Unverified)) if self.episode.kind == "hang" => {
+                self.settings(&["placement.patience"])
+            }
             Some((Rung::Relocate, _)) => Reason::Other("the leader finds another host"),
             Some((_, Cause::Hang)) if self.is_on("probes.enabled") => {
                 self.settings(&["supervisor.shutdown"])
+            }
+            Some((_, Cause::Hang)) if self.is_on("supervisor.replace_hung") => {
+                self.settings(&["supervisor.start_patience", "supervisor.backoff"])
             }
             Some(_) => self.settings(&["supervisor.backoff"]),
             None if self.stops_host() && self.is_on("endpoints.enabled") => {
@@ -310,7 +319,7 @@ impl<'a> Outage<'a> {
     /// The seconds after which the fault passed by itself, if users suffered until about then.
     fn passed_after(&self) -> Option<f64> {
         let episode = self.episode;
-        // A hang ends in the schedule when it begins.
+        // In tables up to 0.5, a hang ends when it begins.
         let end = episode.end.filter(|end| *end > episode.start).or(episode.recovered)?;
         let lasted = end.saturating_since(episode.start).as_secs_f64();
         let is_untreated = episode.rungs.as_deref().is_none_or(|rungs| rungs == Rung::Retry.name());
@@ -321,8 +330,12 @@ impl<'a> Outage<'a> {
     /// What would have led to a move or a restart if the fault had lasted.
     fn patience(&self) -> Reason {
         let is_suspected = self.episode.restore_parts[1] > 0.0;
-        let keys = match self.stops_host() {
+        let was_kept = records(self.before).any(
+            |record| matches!(record, Record::AgentFailed { agent, .. } if Some(agent) == self.replica),
+        );
+        let keys: &[&str] = match self.stops_host() {
             true if is_suspected && self.is_on("placement.enabled") => &["placement.patience"],
+            false if self.episode.kind == "hang" && was_kept => &["supervisor.start_patience"],
             false if self.episode.kind == "hang" => self.liveness_probe(),
             _ => &[],
         };
@@ -408,6 +421,7 @@ mod tests {
                         (format!("stack.{key}"), format!("'{}ns'", 3 * time.as_nanos()))
                     }
                     Value::Integer(count) => (format!("stack.{key}"), (3 * count).to_string()),
+                    Value::Real(share) => (format!("stack.{key}"), (3.0 * share).to_string()),
                     other => panic!("{other:?}"),
                 });
                 let slower = hms_inputs::stack_with_values(
@@ -445,7 +459,7 @@ mod tests {
     #[test]
     fn a_stall_passes_by_itself_or_is_restarted_as_the_probe_decides() {
         let stall = HANG.replace("1h", "1500ms");
-        let hasty = phases_of(&inputs("", 1, &stall));
+        let hasty = phases_of(&inputs("supervisor.start_patience = 0", 1, &stall));
         assert!(
             matches!(hasty[2].reason, Reason::StartUp(time, _) if time >= Duration::from_secs(2))
         );
@@ -454,5 +468,9 @@ mod tests {
             panic!("{patient:?}")
         };
         assert_eq!(settings[0], ("supervisor.probe_failures", Value::Integer(10)));
+
+        let kept = phases_of(&inputs("", 1, &stall));
+        let patience = ("supervisor.start_patience", Value::Real(0.5));
+        assert_eq!(kept[0].reason, Reason::Passed(vec![patience]), "{kept:?}");
     }
 }

@@ -148,7 +148,9 @@ impl Truth {
                 self.degraded_nodes.push((of, cause));
             }
             Record::NodeHealthy(of) => self.degraded_nodes.retain(|(known, _)| *known != of),
-            Record::AgentDegraded { agent, cause } => {
+            // A hung process is kept for a while.
+            Record::AgentDegraded { agent, cause }
+            | Record::AgentFailed { agent, cause: cause @ Cause::Hang } => {
                 self.degraded.retain(|(known, _)| *known != agent);
                 self.degraded.push((agent, cause));
             }

@@ -103,6 +103,34 @@ impl Candidates {
         self.list.retain(|candidate| candidate.agent != replica);
     }
 
+    /// Where no replica is eligible but the one that has just failed this call, keeps those that
+    /// are most likely to respond.
+    fn narrow_to_last_resort(&mut self, previous: Option<AgentId>, routes: Routes<'_>) {
+        if self.eligible().any(|replica| Some(replica) != previous) {
+            return;
+        }
+
+        // An ejected replica is better than one that is down. A stateful one that is not ready
+        // may lack only its quorum, without which it still serves reads.
+        let may_respond = |replica| {
+            routes.tier(replica) != Tier::Out
+                || (routes.is_stateful(replica) && !routes.peers.suspects(routes.host(replica)))
+        };
+        let is_other = |candidate: &Candidate| Some(candidate.agent) != previous;
+        if !self.any_eligible()
+            && self.list.iter().any(|other| may_respond(other.agent) && is_other(other))
+        {
+            return self.list.retain(|candidate| may_respond(candidate.agent));
+        }
+
+        // So is one that hangs: it holds the request, and responds if the stall passes.
+        for candidate in &mut self.list {
+            if routes.stalls_at(candidate.agent).is_some() {
+                candidate.eligible = true;
+            }
+        }
+    }
+
     /// Keeps those that a retry may go to.
     fn narrow_for_retry(&mut self, tried: &[AgentId], target: RetryTarget) {
         let is_untried = |replica: AgentId| !tried.contains(&replica);
@@ -257,17 +285,8 @@ impl Pool {
             }
         }
         candidates.narrow_for_retry(tried, balancing.retry_target);
-        if view.avoids_errors && balancing.discovery && !candidates.any_eligible() {
-            // An ejected replica is better than one that is down. A stateful one that is not ready
-            // may lack only its quorum, without which it still serves reads.
-            let may_respond = |replica| {
-                routes.tier(replica) != Tier::Out
-                    || (routes.is_stateful(replica) && !routes.peers.suspects(routes.host(replica)))
-            };
-            let list = &mut candidates.list;
-            if list.iter().any(|other| may_respond(other.agent) && Some(other.agent) != previous) {
-                list.retain(|candidate| may_respond(candidate.agent));
-            }
+        if view.avoids_errors && balancing.discovery {
+            candidates.narrow_to_last_resort(previous, routes);
         }
         candidates
     }
@@ -339,7 +358,10 @@ impl Pool {
                 && !peers.suspects(*old)
                 && !view.routes.is_stateful(replica)
         };
-        let old_host = peers.old_host(replica).or(seen.responds_from.filter(still_serves));
+        let old_host = peers
+            .old_host(replica)
+            .or(view.routes.stalls_at(replica))
+            .or(seen.responds_from.filter(still_serves));
         let pass = self.outliers.dispatched(position, now);
         Destination { replica, position, host: old_host.unwrap_or(assigned), pass }
     }

@@ -43,6 +43,8 @@ pub(crate) struct Peers {
     avoided: BTreeSet<AgentId>,
     /// Stateless agents that were moved, and the old hosts that still report them as ready.
     old_hosts: VecMap<AgentId, NodeId>,
+    /// Agents whose hung processes are kept, and where.
+    hung: VecMap<AgentId, NodeId>,
     crashes: VecMap<AgentId, Instant>,
     pub(crate) failed_links: FailedLinks,
     pub(crate) loads: HostLoads,
@@ -127,6 +129,7 @@ impl Peers {
             zones,
             avoided: BTreeSet::new(),
             old_hosts: VecMap::new(),
+            hung: VecMap::new(),
             crashes: VecMap::new(),
             loads: HostLoads::default(),
             failed_links: FailedLinks::default(),
@@ -296,6 +299,26 @@ impl Peers {
                 self.old_hosts.insert(*agent, host);
             }
         }
+    }
+
+    /// Notes the agents whose hung processes a host keeps.
+    #[inline]
+    pub(crate) fn note_hung(&mut self, host: NodeId, hung: &[AgentId]) {
+        if self.hung.len() > 0 {
+            self.hung.retain(|_, known| *known != host);
+        }
+        for agent in hung {
+            self.hung.insert(*agent, host);
+        }
+    }
+
+    /// The host that keeps the hung process of an agent, unless the agent is ready.
+    #[inline]
+    pub(crate) fn hung_host(&self, agent: AgentId) -> Option<NodeId> {
+        if self.standing(agent) != Standing::Out {
+            return None;
+        }
+        self.hung.get(&agent).copied().filter(|host| !self.suspects(*host))
     }
 
     /// The host on which a moved agent still works while it is not ready on its new one.

@@ -37,6 +37,14 @@ impl Routes<'_> {
         self.peers.old_host(replica).unwrap_or_else(|| self.assignments.node_of(replica))
     }
 
+    /// The host at which a replica hangs, and would respond if that is only a stall. A stateful one
+    /// that is moving may be fenced off by then.
+    #[inline]
+    pub(crate) fn stalls_at(self, replica: AgentId) -> Option<NodeId> {
+        let host = self.peers.hung_host(replica)?;
+        (!self.is_stateful(replica) || host == self.assignments.node_of(replica)).then_some(host)
+    }
+
     pub(crate) fn is_stateful(self, replica: AgentId) -> bool {
         self.directory.services[self.directory.agents[replica.index()].service.index()].stateful
     }

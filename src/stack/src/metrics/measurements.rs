@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use hms_machine::{
-    AgentId, BreakerState, CallEnd, CallOutcome, Directory, Duration, Effect, Input, Instant,
-    Reading, Record, ServiceId,
+    AgentId, BreakerState, CallEnd, CallOutcome, Cause, Directory, Duration, Effect, Input,
+    Instant, Reading, Record, Rung, ServiceId,
 };
 use hms_metrics::{Collector, Histogram, Precision, Query, Registry, Store};
 
@@ -121,7 +121,11 @@ impl Metrics {
                 (Metric::BreakerOpens, Some(service), "")
             }
             Effect::Record(Record::Ejected(agent)) => (Metric::Ejections, Some(of(agent)), ""),
-            Effect::Record(Record::RecoveryStarted { agent, rung, .. }) => {
+            Effect::Record(Record::RecoveryStarted { agent, rung, cause, .. }) => {
+                // A hang counts as a failure only if it costs the process.
+                if cause == Cause::Hang && rung != Rung::Retry {
+                    self.reported(of(agent)).failures += 1;
+                }
                 (Metric::Recoveries, Some(of(agent)), rung.name())
             }
             Effect::Record(Record::Alerted { cause, .. }) => (Metric::Alerts, None, cause.name()),
@@ -130,7 +134,9 @@ impl Metrics {
                 (Metric::Suspicions, None, "")
             }
             Effect::Record(Record::AgentFailed { agent, cause }) => {
-                self.reported(of(agent)).failures += 1;
+                if cause != Cause::Hang {
+                    self.reported(of(agent)).failures += 1;
+                }
                 (Metric::AgentFailures, Some(of(agent)), cause.name())
             }
             _ => return,

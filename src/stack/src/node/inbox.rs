@@ -27,6 +27,7 @@ impl Node {
         self.note_links(from, beat, lost, cx.now);
         self.peers.loads.record(from, beat.load, cx.now);
         self.peers.loads.record_shedding(&beat.shedding, &self.directory, cx.now);
+        self.peers.note_hung(from, &beat.hung);
         self.peers.record_status(
             from,
             beat.incarnation,

@@ -21,7 +21,8 @@ impl Node {
                 self.recovery.set_standby(agent, true);
                 requests.extend(leases.close(agent, now));
             }
-            for agent in self.recovery.agents().filter(|agent| self.recovery.runs(*agent)) {
+            let responds = |agent: &_| self.recovery.runs(*agent) && !self.recovery.is_hung(*agent);
+            for agent in self.recovery.agents().filter(responds) {
                 requests.extend(leases.renew(agent, self.id, &self.directory, cx));
             }
         }

@@ -395,6 +395,10 @@ impl Node {
             self.start_agents(known, cx);
         }
         if is_due(self.watch.deadline()) {
+            let hung: Vec<_> = self.recovery.hung().collect();
+            hung.iter().for_each(|agent| self.requests.note_stall(*agent));
+            self.peers.note_hung(self.id, &hung);
+
             let load = self.requests.host_load(now);
             let shedding = self.requests.shedding(now);
             self.peers.loads.record(self.id, load, now);
@@ -408,6 +412,7 @@ impl Node {
                 moves: digest,
                 load,
                 shedding,
+                hung,
                 cut_off: self.peers.failed_links.cut_off_at(self.id).to_vec(),
                 ..Beat::default()
             };
@@ -448,13 +453,19 @@ impl Node {
         self.health_checks.update_rollup(self.cluster.leads(), &self.peers, &self.assignments, cx);
         let now = cx.now;
         let is_round = self.health_checks.is_round_due(now);
+        if is_round {
+            self.health_checks.excuse_liveness(self.recovery.responsive());
+        }
         let evidence = |agent| self.requests.evidence(agent, &self.configuration.checks, now);
         let findings = self.health_checks.on_timeout(evidence, cx);
         let Configuration { checks, supervisor, .. } = &*self.configuration;
         let probes_starts = is_round && checks.enabled && supervisor.verify;
         // A dead supervisor would miss the responses.
-        if probes_starts && !self.suffers(StackFault::SupervisorDead) {
-            self.recovery.probe_starts(checks.bad_in_a_row, cx);
+        if probes_starts
+            && !self.suffers(StackFault::SupervisorDead)
+            && self.recovery.probe_starts(checks.bad_in_a_row, cx)
+        {
+            self.recovery_at = Some(now);
         }
         for (agent, ok, failed) in self.calls.observed() {
             let outcomes = Reading::Outcomes { ok: u64::from(ok), errors: u64::from(failed) };

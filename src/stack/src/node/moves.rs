@@ -239,7 +239,10 @@ impl Node {
             let is_hung = self.recovery.is_hung(agent);
             if is_hung {
                 self.hand_overs.allow_cancellation(agent);
-                self.recovery.set_replacement(agent, to != self.id, cx);
+                let is_replaced = to != self.id;
+                self.with_situation(|recovery, situation| {
+                    recovery.set_replacement(agent, is_replaced, situation, cx)
+                });
             }
             let is_stateful = self.is_stateful(agent);
             if !self.recovery.supervises(agent) {
@@ -368,7 +371,9 @@ impl Node {
                 }
             } else if self.peers.suspects(host) {
                 // Its restart must not wait for the move back, for which there may be no quorum.
-                self.recovery.set_replacement(agent, false, cx);
+                self.with_situation(|recovery, situation| {
+                    recovery.set_replacement(agent, false, situation, cx)
+                });
                 // A stateful agent keeps its old epoch: its replacement may have acknowledged entries.
                 if !self.is_stateful(agent) {
                     self.hand_overs.allow_cancellation(agent);

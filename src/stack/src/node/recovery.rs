@@ -33,6 +33,7 @@ impl Node {
             },
             work_time: &|agent| self.health_checks.work_time(agent),
             serves_some: &|agent, now| self.requests.serves_some(agent, now),
+            latest_deadline: &|agent| self.requests.latest_deadline(agent),
             first_deadline: &|agent, after| self.requests.first_deadline(agent, after),
         };
         let decided = decide(&mut self.recovery, &situation);
@@ -49,6 +50,11 @@ impl Node {
             if is_disk_cause(cause) && !self.assignments.is_on(agent, self.id) {
                 continue;
             }
+            // The order may arrive just after the stall has passed.
+            if self.recovery.is_hung(agent) {
+                self.hand_overs.allow_cancellation(agent);
+            }
+
             match self.cluster.leader(cx.now).filter(|leader| *leader != self.id) {
                 Some(leader) => cx.send(leader, StackMessage::Move { agent, cause }),
                 None => self.cluster.handle_move_request(agent, cause, self.id, cx.now),
@@ -162,9 +168,13 @@ impl Node {
                 if probe != Probe::Liveness {
                     cx.charge(Component::Health);
                 } else if ok && self.recovery.handle_response(agent, cx) {
+                    self.requests.note_stall(agent);
                     // What the checks have seen during the hang would get it restarted now.
                     self.health_checks.forget(agent);
                     self.health_checks.watch(agent, cx);
+                    self.with_situation(|recovery, situation| {
+                        recovery.resume(agent, situation, cx)
+                    });
                 }
                 let findings = self.health_checks.probed(agent, probe, ok, elapsed, cx);
                 self.act_on_findings(findings, cx);

@@ -100,6 +100,18 @@ impl Requests {
         server.evidence(checks.probe_when_full, now)
     }
 
+    /// See [`Server::note_stall`].
+    pub(crate) fn note_stall(&mut self, agent: AgentId) {
+        if let Some(server) = self.servers.get_mut(&agent) {
+            server.note_stall();
+        }
+    }
+
+    /// The deadline of the latest request that an agent was given.
+    pub(crate) fn latest_deadline(&self, agent: AgentId) -> Instant {
+        self.servers.get(&agent).map_or(Instant::ZERO, |server| server.latest_deadline)
+    }
+
     /// See [`Server::first_deadline`].
     pub(crate) fn first_deadline(&self, agent: AgentId, after: Instant) -> Option<Instant> {
         self.servers.get(&agent)?.first_deadline(after)

@@ -34,6 +34,9 @@ pub(crate) struct Server {
     /// request needs, but not to the wait of those behind it.
     time_without_worker: Duration,
     arrivals: u64,
+    /// The requests up to this arrival have met a stall, so their times are not those of work.
+    stalled_arrivals: u64,
+    pub(crate) latest_deadline: Instant,
     /// Requests that have ended since the evidence was last read.
     tally: Tally,
     /// When a request last succeeded.
@@ -89,6 +92,8 @@ impl Server {
             released: 0,
             time_without_worker: Duration::ZERO,
             arrivals: 0,
+            stalled_arrivals: 0,
+            latest_deadline: Instant::ZERO,
             meter: LoadMeter::default(),
             suspects: Vec::new(),
             tally: Tally::default(),
@@ -146,6 +151,7 @@ impl Server {
                 if busy == 0 || !self.shedder.is_crowded_out(patience, load, cpu_load, now) =>
             {
                 self.arrivals += 1;
+                self.latest_deadline = deadline;
                 let arrival = self.arrivals;
                 let admitted = Admitted { arrival, trace, ticket, deadline, had_worker, cpu_load };
                 self.admitted.insert(request.id, admitted);
@@ -189,6 +195,9 @@ impl Server {
         let _ = self.shedder.started(waited, Some(deadline), now);
         let worked = since_taken.saturating_sub(without_worker);
         match outcome {
+            CallOutcome::Ok if admitted.arrival <= self.stalled_arrivals => {
+                self.succeeded_at = Some(now)
+            }
             CallOutcome::Ok => {
                 self.shedder.finished(worked);
                 let mean = &mut self.time_without_worker;
@@ -212,6 +221,13 @@ impl Server {
     /// What the latest requests show of the host's load.
     pub(crate) fn load(&self, now: Instant) -> HostLoad {
         self.meter.load(self.shedder.has_slowdown(), now)
+    }
+
+    /// The process stalls. Its queue is then no sign of overload, for which callers would hold back
+    /// the very retries that outlast the stall.
+    pub(crate) fn note_stall(&mut self) {
+        self.stalled_arrivals = self.arrivals;
+        self.meter.sheds_until = Instant::ZERO;
     }
 
     /// Whether it has just shed a request.

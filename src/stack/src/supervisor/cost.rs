@@ -89,7 +89,17 @@ impl Cost {
             StartTime::AtLeast(_) => START_TIMEOUT_UNMEASURED,
             StartTime::Measured(_) | StartTime::Stated(_) => late.max(START_TIMEOUT_MIN),
         };
-        supervisor.start_timeout.unwrap_or(limit.max(self.given_up.saturating_mul(2)))
+        supervisor.start_timeout.unwrap_or(limit.max(self.least_start_timeout()))
+    }
+
+    /// Twice the longest start that was given up.
+    pub(crate) fn least_start_timeout(self) -> Duration {
+        self.given_up.saturating_mul(2)
+    }
+
+    /// A start is given up after this time.
+    pub(crate) fn give_up(&mut self, elapsed: Duration) {
+        self.given_up = self.given_up.max(elapsed);
     }
 
     /// When a start that has taken `elapsed` is looked at next; `None` if it is given up. Another
@@ -101,7 +111,7 @@ impl Cost {
     ) -> Option<Duration> {
         let left = self.start_timeout(supervisor).saturating_sub(elapsed);
         if left.is_zero() {
-            self.given_up = self.given_up.max(elapsed);
+            self.give_up(elapsed);
             return None;
         }
         Some(left.min(START_TIMEOUT_MIN))

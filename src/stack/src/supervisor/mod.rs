@@ -76,9 +76,9 @@ parameters! {
             "A replica that hangs or has errors is stopped only when callers have left it, and \
              its requests get half of their remaining time; off: it is killed at once.";
         replace_hung: bool = switch(true),
-            "A replica that hangs and whose restart costs over 4 s is kept until a \
-             replacement is ready on another host, or for `start_patience` if there is no such \
-             host; off: it is restarted at once, so a short hang costs a whole start.";
+            "A replica that hangs is kept for `start_patience` times its start-up time. If that is \
+             over a second longer than `placement.patience`, a replacement starts on a spare host \
+             meanwhile. Off: it is restarted at once, so a short hang costs a whole start.";
         backoff: Duration = duration(ms(1), mins(1), ms(100)),
             "Backoff before the first restart of a replica. Longer: slower recovery, less load on \
              the services that the replica needs.";
@@ -97,8 +97,8 @@ parameters! {
              again.";
         verify: bool = switch(true),
             "Checks replicas itself: it limits the time of a start, verifies each recovery by \
-             work, and sends liveness probes (`probe_every`); off: it only restarts processes \
-             that have ended.";
+             work, and sends liveness probes (`probe_every`); off: it only acts on processes \
+             that have ended, and on what `checks` or `probes` find.";
         start_timeout: Option<Duration> = duration(ms(0), hours(24), ms(0)),
             "A replica that is not ready this long after its start is stopped and started again. \
              0: unset; the limit follows the measured start-up time and `start_patience`, and is \
@@ -145,6 +145,11 @@ impl SupervisorConfiguration {
             jitter: self.jitter,
             clean_run: self.clean_run,
         }
+    }
+
+    /// How long a process may leave a liveness probe unanswered before it counts as hung.
+    pub fn liveness_timeout(&self) -> Duration {
+        self.probe_every.saturating_mul(self.probe_failures.into())
     }
 
     /// Parameters that do not go together.

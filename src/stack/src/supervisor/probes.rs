@@ -228,6 +228,21 @@ impl Probes {
         (seconds > 0 && self.starting_since.is_none()).then(|| secs(seconds.into()))
     }
 
+    /// Whether the process has failed as many liveness or startup probes as get it killed.
+    pub(crate) fn have_failed(&self) -> bool {
+        self.liveness.failed >= self.configuration.kill_threshold(self.starting_since.is_some())
+    }
+
+    /// The process was spared, so its failed liveness probes are counted anew.
+    pub(crate) fn forget_failures(&mut self) {
+        self.liveness.failed = 0;
+    }
+
+    /// Whether there is a liveness probe.
+    pub(crate) fn has_liveness(&self) -> bool {
+        self.configuration.liveness
+    }
+
     /// Whether the replica counts as ready.
     pub fn is_ready(&self) -> bool {
         self.ready

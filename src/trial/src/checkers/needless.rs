@@ -97,7 +97,7 @@ fn afflicts(incident: &Incident, recovery: &Recovery, process: Process, started:
         return false;
     }
     match incident.restoration.kind {
-        // A hang ends with its process, which may be stopped just before the recovery begins.
+        // A hang ends with its process.
         FaultClass::Hang => is_target && incident.freed.is_none_or(|freed| freed > started),
         FaultClass::Pause => is_host_silent,
         FaultClass::HostCrash => is_host_silent && process == Process::Starting,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use hms_machine::format::{clock, counted, duration};
-use hms_machine::{AgentId, Duration, Exit, Instant, Reason, Record, ServiceId};
+use hms_machine::{AgentId, Duration, Exit, Instant, Reason, Record, Rung, ServiceId};
 use hms_sim::world::{CheckFailure, Deletion, TraceKind};
 
 use super::overload::held_clause;
@@ -111,6 +111,7 @@ fn absences(evidence: &Evidence<'_>) -> Vec<Absence> {
     let recorder = &evidence.outcome.recorder;
     let mut losses = Vec::new();
     let mut served = BTreeSet::new();
+    let mut recovered = BTreeSet::new();
     let mut passed = BTreeSet::new();
     let mut last_crash = None;
     for row in &recorder.trace {
@@ -120,6 +121,11 @@ fn absences(evidence: &Evidence<'_>) -> Vec<Absence> {
             served.insert((agent, row.at));
         } else if let TraceKind::Stack { record: Record::AgentHealthy(agent), .. } = row.kind {
             passed.insert((agent, row.at));
+        } else if let TraceKind::Stack {
+            record: Record::RecoveryStarted { agent, rung, .. }, ..
+        } = row.kind
+        {
+            recovered.extend((rung != Rung::Retry).then_some((agent, row.at)));
         } else if let TraceKind::AgentDown { agent, node, exit, .. } = row.kind {
             if exit == Exit::OutOfMemory {
                 losses.push((agent, row.at, Loss::Memory));
@@ -128,14 +134,20 @@ fn absences(evidence: &Evidence<'_>) -> Vec<Absence> {
             }
         }
     }
-    losses.extend(recorder.symptoms.failed_checks.iter().map(|check| {
-        (check.replica, check.at, Loss::Check { failure: check.failure, restarts: check.restarts })
-    }));
+
     let end = Instant::ZERO + evidence.scenario.run.duration;
+    let next_of = |events: &BTreeSet<(AgentId, Instant)>, replica, at| {
+        events.range((replica, at)..=(replica, Instant::MAX)).next().map_or(end, |(_, at)| *at)
+    };
+    losses.extend(recorder.symptoms.failed_checks.iter().map(|check| {
+        // A replica that responds during the supervisor's wait keeps its process.
+        let next = |events| next_of(events, check.replica, check.at);
+        let restarts = check.restarts && next(&recovered) < next(&passed);
+        (check.replica, check.at, Loss::Check { failure: check.failure, restarts })
+    }));
+
     let absence = |(replica, at, loss)| {
-        let next = |events: &BTreeSet<(AgentId, Instant)>| {
-            events.range((replica, at)..=(replica, Instant::MAX)).next().map_or(end, |(_, at)| *at)
-        };
+        let next = |events| next_of(events, replica, at);
         let back = match loss {
             Loss::Check { restarts: false, .. } => next(&served).min(next(&passed)),
             Loss::Check { restarts: true, .. } | Loss::Memory | Loss::Node => next(&served),

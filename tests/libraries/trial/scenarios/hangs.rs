@@ -168,3 +168,71 @@ fn a_crash_during_the_backoff_finds_no_process() {
         outcome.incidents.iter().map(|crash| (crash.finds_no_process, crash.detected.is_some()));
     assert_eq!(found.collect::<Vec<_>>(), [(false, true), (true, false)]);
 }
+
+/// The error rate when all three replicas of a service that starts in 3 s hang together.
+fn errors_of_a_hung_service(stack: &str, lasts: &str, timeout: &str) -> f64 {
+    let scenario = format!(
+        "version = 1
+        run = {{ duration = '25s', warmup = '5s' }}
+        cluster.nodes = 3
+        service = [{{ name = 'api', replicas = 3, startup = '3s' }}]
+        load = [{{ service = 'api', arrivals = {{ kind = 'regular', rate = 20 }}, timeout = '{timeout}', retries = 0 }}]
+        fault = [{{ kind = 'hang', at = '10s', for = '{lasts}', target.service = 'api' }}]"
+    );
+    run(&scenario, parse_stack(stack).unwrap(), 1).objective("client_loss").unwrap()
+}
+
+#[test]
+fn a_stall_for_which_the_requests_have_time_fails_none() {
+    assert_eq!(errors_of_a_hung_service("", "4s", "10s"), 0.0);
+    assert!(errors_of_a_hung_service("supervisor.drain = false", "4s", "10s") > 0.0);
+}
+
+#[test]
+fn a_whole_service_that_hangs_is_back_when_the_stall_passes_or_one_replica_has_started() {
+    let seconds = |stack, lasts| 20.0 * errors_of_a_hung_service(stack, lasts, "200ms");
+    assert!(seconds("", "3s") < 3.2 && seconds("guard.enabled = false", "3s") > 5.0);
+    assert!(seconds("", "1h") < 6.0);
+}
+
+#[test]
+fn a_stalled_replica_gets_the_attempts_for_which_no_other_is_left() {
+    let failed = |stack: &str, other: &str, retries: u32| {
+        let scenario = format!(
+            "version = 1
+            run = {{ duration = '20s', warmup = '6.5s', running = true }}
+            cluster.nodes = 2
+            service = [{{ name = 'api', replicas = 2, startup = '20s' }}]
+            load = [{{ service = 'api', arrivals = 20, timeout = '10s', retries = {retries} }}]
+            fault = [
+                {{ kind = 'hang', at = '5s', for = '4s', target = {{ service = 'api', replica = 0 }} }},
+                {{ {other}, at = '5s', target = {{ service = 'api', replica = 1 }} }},
+            ]"
+        );
+        run(&scenario, parse_stack(stack).unwrap(), 1).recorder.loads[0].requests.failed
+    };
+    for (other, retries) in [("kind = 'agent_crash'", 0), ("kind = 'gray', errors = 0.5", 1)] {
+        assert_eq!(failed("", other, retries), 0, "{other}");
+        assert!(failed("balancing.avoid_errors = false", other, retries) > 0, "{other}");
+    }
+}
+
+#[test]
+fn a_stall_behind_a_service_is_no_overload_for_the_retry_budget() {
+    let scenario = "version = 1
+        run = { duration = '15s', warmup = '2s', running = true }
+        cluster.nodes = 2
+        service = [
+            { name = 'web', replicas = 2, workers = 20, call = [{ service = 'db', timeout = '70ms', retries = 2 }] },
+            { name = 'db', replicas = 2, workers = 1, work = '2ms', startup = '20s' },
+        ]
+        load = [{ service = 'web', arrivals = 40, timeout = '200ms', retries = 2 }]
+        fault = [{ kind = 'hang', at = '5s', for = '3s', target.service = 'db' }]";
+    let errors = |stack| -> f64 {
+        let of_seed =
+            |seed| run(scenario, parse_stack(stack).unwrap(), seed).objective("client_loss");
+        (1..=4).filter_map(of_seed).sum()
+    };
+    let [with_budget, without] = ["", "retry_budget.enabled = false"].map(errors);
+    assert!(with_budget < 1.03 * without, "{with_budget}, {without}");
+}

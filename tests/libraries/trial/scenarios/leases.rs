@@ -40,3 +40,20 @@ fn nobody_serves_once_the_lease_cannot_be_renewed() {
     assert_eq!(late.map(|row| row.requests.succeeded).sum::<u64>(), 0);
     assert!(outcome.recorder.series[15].requests.succeeded > 0);
 }
+
+#[test]
+fn a_primary_that_hangs_makes_way_for_its_standby_however_long_a_start_takes() {
+    let longest_outage = |replica: u32| {
+        let scenario = format!(
+            "version = 1
+            run = {{ duration = '40s', warmup = '5s', running = true }}
+            cluster.nodes = 3
+            service = [{{ name = 'db', replicas = 2, startup = '60s', lease = '2s' }}]
+            load = [{{ service = 'db', arrivals = '20/s', timeout = '200ms' }}]
+            fault = [{{ kind = 'hang', at = '10s', target = {{ service = 'db', replica = {replica} }} }}]"
+        );
+        run(&scenario, Configuration::default(), 1).objective("longest_outage").unwrap()
+    };
+    let of_primary = longest_outage(0).max(longest_outage(1));
+    assert!((0.1..3.0).contains(&of_primary), "{of_primary}");
+}

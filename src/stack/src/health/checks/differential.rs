@@ -16,6 +16,8 @@ use crate::health::Gate;
 #[derive(Clone, Debug)]
 pub struct Differential {
     responded: Option<bool>,
+    /// Whether a liveness probe got a response since the last work that ended or was missed.
+    is_alive: bool,
     window: ErrorWindow,
     gate: Gate,
 }
@@ -25,6 +27,7 @@ impl Differential {
     pub fn new(configuration: &CheckConfiguration) -> Self {
         Differential {
             responded: None,
+            is_alive: false,
             window: ErrorWindow::new(configuration.error_window, configuration.error_volume),
             gate: Gate::new(configuration.smoothed(configuration.share(configuration.error_ratio))),
         }
@@ -40,7 +43,9 @@ impl Check for Differential {
     fn observe(&mut self, reading: &Reading, at: Instant) -> Option<Status> {
         if let Reading::Probe { responded } = *reading {
             self.responded = Some(responded);
+            self.is_alive = responded;
         } else {
+            self.is_alive = false;
             let (ok, errors) = outcomes(reading)?;
             let share = self.window.observe(ok, errors, at)?;
             self.gate.observe(share, at);
@@ -48,8 +53,12 @@ impl Check for Differential {
         self.judge()
     }
 
-    /// The synthetic request got no response in time: work fails.
+    /// The synthetic request got no response in time. That is a failure of work, unless the whole
+    /// process has stalled.
     fn missed(&mut self, at: Instant) -> Option<Status> {
+        if !self.is_alive {
+            return None;
+        }
         self.observe(&Reading::Outcomes { ok: 0, errors: 1 }, at)
     }
 

@@ -268,6 +268,16 @@ impl HealthChecks {
         self.round_at.is_some_and(|due| due <= now)
     }
 
+    /// These replicas have answered all of the supervisor's liveness probes. Its period may be longer
+    /// than that of the checks, and a probe that was never sent is not missed.
+    pub(crate) fn excuse_liveness(&mut self, replicas: impl Iterator<Item = AgentId>) {
+        if !self.configuration.sends_liveness_probes {
+            for replica in replicas {
+                self.checks.excuse(Subject::Agent(replica), ReadingKind::Probe);
+            }
+        }
+    }
+
     /// Sends the alerts that are due, and begins a round if one is.
     pub(crate) fn on_timeout<M>(
         &mut self,
@@ -346,6 +356,10 @@ impl HealthChecks {
         }
         let pace = self.paces.get_or_default(agent);
         if !pace.waits(&self.configuration.standard.checks, cx.now) {
+            // Work that is overdue is a gray failure only if the process still responds.
+            if pace.is_under_way() {
+                cx.probe(agent, Probe::Liveness);
+            }
             pace.sent(cx.now);
             cx.probe(agent, Probe::Work);
         }

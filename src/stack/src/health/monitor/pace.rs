@@ -65,6 +65,11 @@ impl Pace {
         }
     }
 
+    /// Whether a probe has had no response yet.
+    pub(super) fn is_under_way(&self) -> bool {
+        self.asked.is_some()
+    }
+
     /// A probe got a response; `elapsed`: how long its work took, if it succeeded.
     pub(super) fn handle_response(&mut self, elapsed: Option<Duration>, now: Instant) {
         self.forget();

@@ -29,6 +29,8 @@ pub struct Beat {
     pub ready: Vec<AgentId>,
     /// Those of them that depend on links that have failed.
     pub(crate) cut_off: Vec<(AgentId, Reach)>,
+    /// Its agents whose processes hang and are kept, since they may only be stalling.
+    pub(crate) hung: Vec<AgentId>,
     /// Whether the sender reports itself as degraded.
     pub degraded: bool,
     /// Whether requests wait there.
@@ -47,9 +49,9 @@ pub struct Beat {
 
 impl Beat {
     /// Kind, incarnation, sequence, clock, digest, flags, count; four bytes for each agent, with two
-    /// bits for its reach and one for shedding.
+    /// bits for its reach and one each for shedding and hanging.
     #[inline]
     pub(crate) fn bytes(&self) -> u64 {
-        1 + 8 + 8 + 8 + 4 + 1 + 2 + 4 * self.ready.len() as u64
+        1 + 8 + 8 + 8 + 4 + 1 + 2 + 4 * (self.ready.len() + self.hung.len()) as u64
     }
 }

@@ -68,6 +68,11 @@ parameters! {
 }
 
 impl GuardConfiguration {
+    /// How many of so many replicas may be taken down at once.
+    pub(super) fn down_max(&self, replicas: u32) -> u32 {
+        ((f64::from(replicas) * self.share) as u32).max(1)
+    }
+
     /// Parameters that do not go together.
     pub(crate) fn conflicts(&self) -> Vec<Conflict> {
         let mut conflicts = Vec::new();
@@ -276,9 +281,8 @@ impl Guard {
         if others < configuration.healthy_left {
             return Some(Refusal::LastHealthy);
         }
-        let allowed = (f64::from(replicas.total) * configuration.share) as u32;
         let down = replicas.total.saturating_sub(others);
-        (down > allowed.max(1)).then_some(Refusal::BlastRadius)
+        (down > configuration.down_max(replicas.total)).then_some(Refusal::BlastRadius)
     }
 
     fn against_budget(

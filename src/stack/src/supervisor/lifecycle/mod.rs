@@ -1,8 +1,8 @@
 //! The life cycle of a replica.
 //!
-//! A replica that crashes, misses its liveness probes or does not start in time has failed, and is
-//! drained and stopped. Its next process counts as recovered only when it has served requests or a
-//! work probe.
+//! A replica that crashes, misses its liveness probes or does not start in time has failed. Its
+//! process is drained and stopped only when the supervisor has chosen a recovery that needs that.
+//! The next process counts as recovered only when it has served requests or a work probe.
 //!
 //! ```text
 //! pending ─> starting ─> verifying ─> running <─> hung
@@ -13,7 +13,8 @@
 //!    │   │  └─> relocating
 //!    └─ isolated
 //! ```
-//! A first start repairs nothing and is not verified. A process can end in any state.
+//! A first start repairs nothing and is not verified. A process can end in any state, and can
+//! hang while it is verified.
 //!
 //! The machine probes and stops the process, and records failures and recoveries. It returns what
 //! it cannot decide alone, as [`Due`] and [`Then`].
@@ -47,8 +48,14 @@ pub(super) enum State {
     Verifying { liveness: Liveness, proof: Proof },
     /// Serves. The faults that its checks report are looked at again at `review_at`.
     Running { liveness: Liveness, review_at: Option<Instant> },
-    /// Does not respond, but is kept `until` then. A replacement is asked for at `ask_at`.
-    Hung { liveness: Liveness, until: Instant, ask_at: Option<Instant> },
+    /// Does not respond. A replacement is asked for at `ask_at`, and a recovery is chosen at
+    /// `decide_at`, which is `None` while a replacement starts.
+    Hung {
+        liveness: Liveness,
+        is_verified: bool,
+        decide_at: Option<Instant>,
+        ask_at: Option<Instant>,
+    },
     /// Is being left by its callers.
     Draining { stop_at: Instant, grace: Duration, then: Then },
     /// Was told to end.
@@ -75,7 +82,8 @@ pub(super) struct Liveness {
 pub(super) enum Silence {
     Expected,
     Missed(u32),
-    Reported,
+    /// It counts as hung, and is kept until then once that has been decided.
+    Reported(Option<Instant>),
 }
 
 /// How far a verification has got.
@@ -117,8 +125,12 @@ pub(super) enum Then {
 pub(super) enum Due {
     /// Whether a start that has taken this long goes on.
     Start(Duration),
-    /// Whether a process that does not respond is kept.
+    /// For how long a process that has missed its probes is kept.
     Hang,
+    /// Whether a hung process gets a replacement.
+    Replace,
+    /// What follows a verification that has run out of time.
+    Unverified,
     /// Whether to act on the faults that the checks report.
     Review,
     /// Which recovery follows a failure.
@@ -176,7 +188,7 @@ impl Lifecycle {
         self.attempt
     }
 
-    /// Whether it has a trusted process that is not being stopped.
+    /// Whether it has a process that serves or hangs, and is not being stopped.
     pub(super) fn runs(&self) -> bool {
         matches!(self.state, State::Running { .. } | State::Hung { .. })
     }
@@ -199,9 +211,23 @@ impl Lifecycle {
         matches!(self.state, State::Running { .. })
     }
 
-    /// Whether it serves, but has not responded to its latest liveness probe.
+    /// Whether it has not responded to its latest liveness probe.
     pub(super) fn misses_probes(&self) -> bool {
-        matches!(self.state, State::Running { liveness, .. } if liveness.missed > 0)
+        matches!(
+            self.state,
+            State::Running { liveness, .. }
+            | State::Verifying { liveness, .. }
+            | State::Hung { liveness, .. } if liveness.missed > 0
+        )
+    }
+
+    /// Until when a process is kept that hangs during its start: the first `until` since it fell
+    /// silent. `None` if it responds.
+    pub(super) fn keep_hung_start(&mut self, until: Instant) -> Option<Instant> {
+        let State::Starting { silence: Silence::Reported(first), .. } = &mut self.state else {
+            return None;
+        };
+        Some(*first.get_or_insert(until))
     }
 
     /// Its turn to start has come. False if it must not be started.
@@ -216,19 +242,23 @@ impl Lifecycle {
         may_start
     }
 
-    /// Probes the starting process of a recovery, and reports it if it has missed so many probes.
-    /// It is not stopped: its start may have got far, and the hang may end.
-    pub(super) fn probe_start<M>(&mut self, missed_max: u32, cx: &mut Context<'_, M>) {
-        let State::Starting { silence, .. } = &mut self.state else { return };
+    /// Probes a starting process, and reports it if it has missed so many probes. True if it does
+    /// that now, which makes the decision about the start due.
+    pub(super) fn probe_start<M>(&mut self, missed_max: u32, cx: &mut Context<'_, M>) -> bool {
+        let State::Starting { silence, check_at, .. } = &mut self.state else { return false };
+        cx.probe(self.replica, Probe::Liveness);
+
         match silence {
             Silence::Missed(missed) if *missed >= missed_max => {
-                *silence = Silence::Reported;
+                *silence = Silence::Reported(None);
+                *check_at = cx.now;
                 cx.record(Record::AgentDegraded { agent: self.replica, cause: Cause::Hang });
+                return true;
             }
             Silence::Missed(missed) => *missed += 1,
-            Silence::Expected | Silence::Reported => {}
+            Silence::Expected | Silence::Reported(_) => {}
         }
-        cx.probe(self.replica, Probe::Liveness);
+        false
     }
 
     /// The process is ready, and its work may take `work_max`. False if that has crossed with a stop.
@@ -244,8 +274,31 @@ impl Lifecycle {
         }
         let State::Starting { is_repair, .. } = self.state else { return false };
         self.handle_response(cx);
+        self.serve(is_repair, work_max, supervisor, cx);
+        true
+    }
+
+    /// A hung process responds again. If it hung during a verification, that begins anew.
+    pub(super) fn resume<M>(
+        &mut self,
+        work_max: Duration,
+        supervisor: &SupervisorConfiguration,
+        cx: &mut Context<'_, M>,
+    ) {
+        let State::Hung { is_verified, .. } = self.state else { return };
+        cx.record(Record::AgentHealthy(self.replica));
+        self.serve(!is_verified, work_max, supervisor, cx);
+    }
+
+    fn serve<M>(
+        &mut self,
+        needs_proof: bool,
+        work_max: Duration,
+        supervisor: &SupervisorConfiguration,
+        cx: &mut Context<'_, M>,
+    ) {
         let liveness = Liveness::new(supervisor, cx.now);
-        self.state = if is_repair && supervisor.verify {
+        self.state = if needs_proof && supervisor.verify {
             cx.probe(self.replica, Probe::Work);
             let due = cx.now.saturating_add(supervisor.verify_timeout);
             let give_up_at = due.max(cx.now.saturating_add(work_max));
@@ -254,7 +307,6 @@ impl Lifecycle {
         } else {
             State::Running { liveness, review_at: None }
         };
-        true
     }
 
     /// Takes the result of some work. True if that completes a verification.
@@ -283,24 +335,20 @@ impl Lifecycle {
         is_proven
     }
 
-    /// The process has responded to a liveness probe. True if it was kept as hung.
+    /// The process has responded to a liveness probe. True if it is kept as hung, so that
+    /// [`Lifecycle::resume`] has to follow.
     pub(super) fn handle_response<M>(&mut self, cx: &mut Context<'_, M>) -> bool {
         match &mut self.state {
             State::Running { liveness, .. } | State::Verifying { liveness, .. } => {
                 liveness.missed = 0
             }
             State::Starting { silence, .. } => {
-                if *silence == Silence::Reported {
+                if let Silence::Reported(_) = silence {
                     cx.record(Record::AgentHealthy(self.replica));
                 }
                 *silence = Silence::Missed(0);
             }
-            State::Hung { liveness, .. } => {
-                let liveness = Liveness { missed: 0, ..*liveness };
-                self.state = State::Running { liveness, review_at: None };
-                cx.record(Record::AgentHealthy(self.replica));
-                return true;
-            }
+            State::Hung { .. } => return true,
             State::Pending { .. }
             | State::Draining { .. }
             | State::Stopping { .. }
@@ -349,39 +397,51 @@ impl Lifecycle {
         self.has_process()
     }
 
-    /// Stops a process that has not started, proven itself or responded in time.
-    pub(super) fn give_up<M>(&mut self, stop: Stop, cx: &mut Context<'_, M>) {
-        if self.is_alive() {
-            let cause = self.failure_or(Cause::Hang);
-            cx.record(Record::AgentFailed { agent: self.replica, cause });
-            self.stop(Then::Decide(cause), stop, cx);
-            self.fail_attempt(cx);
-        }
-    }
-
-    /// Keeps a process that does not respond `until` then, and asks for a replacement from `ask_at`.
+    /// A ready process counts as hung from now on. It is kept until `decide_at`, and a replacement
+    /// is asked for from `ask_at`.
     pub(super) fn keep_hung<M>(
         &mut self,
-        until: Instant,
+        decide_at: Option<Instant>,
         ask_at: Option<Instant>,
         cx: &mut Context<'_, M>,
     ) {
-        if let State::Running { .. } = self.state {
-            self.record_failure(Cause::Hang, cx);
-        }
-        if let State::Running { liveness, .. } | State::Hung { liveness, .. } = self.state {
-            self.state = State::Hung { liveness, until, ask_at };
-        }
+        let (liveness, is_verified) = match self.state {
+            State::Running { liveness, .. } => {
+                self.record_failure(Cause::Hang, cx);
+                (liveness, true)
+            }
+            // The recovery under way has not failed yet, since the hang may pass.
+            State::Verifying { liveness, .. } => {
+                cx.record(Record::AgentFailed { agent: self.replica, cause: Cause::Hang });
+                (liveness, false)
+            }
+            State::Hung { liveness, is_verified, .. } => (liveness, is_verified),
+            State::Pending { .. }
+            | State::Starting { .. }
+            | State::Draining { .. }
+            | State::Stopping { .. }
+            | State::Failed { .. }
+            | State::Relocating { .. }
+            | State::Isolated { .. } => return,
+        };
+        self.state = State::Hung { liveness, is_verified, decide_at, ask_at };
     }
 
     /// The decision about its start, its faults or its failure is due again by this time.
     pub(super) fn decide_by(&mut self, at: Instant) {
-        if let State::Running { review_at: due, .. } | State::Failed { decide_at: due, .. } =
-            &mut self.state
-        {
-            *due = Some(due.map_or(at, |due| due.min(at)));
-        } else if let State::Starting { check_at, .. } = &mut self.state {
-            *check_at = at;
+        match &mut self.state {
+            State::Running { review_at: due, .. }
+            | State::Hung { decide_at: due, .. }
+            | State::Failed { decide_at: due, .. } => {
+                *due = Some(due.map_or(at, |due| due.min(at)))
+            }
+            State::Starting { check_at, .. } => *check_at = at,
+            State::Verifying { proof, .. } => *proof = Proof { due: at, give_up_at: at, ..*proof },
+            State::Pending { .. }
+            | State::Draining { .. }
+            | State::Stopping { .. }
+            | State::Relocating { .. }
+            | State::Isolated { .. } => {}
         }
     }
 
@@ -434,8 +494,10 @@ impl Lifecycle {
             State::Verifying { liveness, proof } => {
                 (liveness.probe_at.min(proof.give_up_at), proof.retry_at)
             }
-            State::Running { liveness, review_at: at }
-            | State::Hung { liveness, ask_at: at, .. } => (liveness.probe_at, at),
+            State::Running { liveness, review_at } => (liveness.probe_at, review_at),
+            State::Hung { liveness, decide_at, ask_at, .. } => {
+                (liveness.probe_at.min(decide_at.unwrap_or(Instant::MAX)), ask_at)
+            }
             State::Relocating { ask_at, give_up_at } => (ask_at, Some(give_up_at)),
             State::Failed { decide_at, .. } => return decide_at,
             State::Pending { .. } | State::Stopping { .. } => return None,
@@ -456,9 +518,11 @@ impl Lifecycle {
         match &mut self.state {
             State::Starting { since, .. } => Some(Due::Start(now.saturating_since(*since))),
             State::Verifying { liveness, proof } => {
-                if proof.give_up_at <= now || liveness.has_failed(supervisor, now) {
-                    self.give_up(Stop::default(), cx);
-                    return None;
+                if liveness.has_failed(supervisor, now) {
+                    return Some(Due::Hang);
+                }
+                if proof.give_up_at <= now {
+                    return Some(Due::Unverified);
                 }
                 liveness.probe(self.replica, supervisor, cx);
                 proof.retry_at.take_if(|at| *at <= now)?;
@@ -472,14 +536,15 @@ impl Lifecycle {
                 liveness.probe(self.replica, supervisor, cx);
                 review_at.take_if(|at| *at <= now).map(|_| Due::Review)
             }
-            State::Hung { liveness, until, ask_at } => {
-                if *until <= now && liveness.has_failed(supervisor, now) {
-                    return Some(Due::Hang);
+            State::Hung { liveness, decide_at, ask_at, .. } => {
+                if decide_at.take_if(|at| *at <= now).is_some() {
+                    *ask_at = None;
+                    return Some(Due::Decide(Cause::Hang));
                 }
                 liveness.probe(self.replica, supervisor, cx);
                 ask_at.take_if(|at| *at <= now)?;
-                *ask_at = Some(now.saturating_add(ASK_INTERVAL)).filter(|at| at < until);
-                Some(Due::Ask)
+                *ask_at = Some(now.saturating_add(ASK_INTERVAL));
+                Some(Due::Replace)
             }
             State::Draining { grace, then, .. } => {
                 cx.stop(self.replica, *grace);
@@ -511,7 +576,7 @@ impl Lifecycle {
         }
     }
 
-    fn record_failure<M>(&mut self, cause: Cause, cx: &mut Context<'_, M>) {
+    pub(super) fn record_failure<M>(&mut self, cause: Cause, cx: &mut Context<'_, M>) {
         cx.record(Record::AgentFailed { agent: self.replica, cause });
         self.fail_attempt(cx);
     }

@@ -55,13 +55,19 @@ fn long_work_prolongs_a_verification_unless_the_process_fails_or_hangs() {
     let [mut working, mut failing, mut hung] = [true; 3].map(ready);
     run(&mut working, true, 59_999);
     assert!(working.takes_calls() && !working.runs());
-    run(&mut working, true, 60_001);
+    assert_eq!(run(&mut working, true, 60_001), Some((at(60_000), Due::Unverified)));
+
     failing.handle_work(Work::ProbeFailed, &Default::default(), at(1));
-    run(&mut failing, true, 3_001);
-    run(&mut hung, false, 1_001);
-    for replica in [working, failing, hung] {
-        assert_eq!(replica.state(), State::Stopping { then: Then::Decide(Cause::Unverified) });
-    }
+    assert_eq!(run(&mut failing, true, 3_001), Some((at(3_000), Due::Unverified)));
+    assert_eq!(run(&mut hung, false, 1_001), Some((at(1_000), Due::Hang)));
+}
+
+#[test]
+fn a_process_that_stalls_during_its_verification_still_has_to_prove_itself() {
+    let mut replica = ready(true);
+    when(at(1_000), |cx| replica.keep_hung(Some(at(3_000)), None, cx));
+    when(at(2_000), |cx| replica.resume(secs(60), &Default::default(), cx));
+    assert!(matches!(replica.state(), State::Verifying { .. }) && replica.attempt().is_some());
 }
 
 #[test]
@@ -69,11 +75,15 @@ fn a_hung_process_is_kept_without_calls_until_it_responds_or_its_time_is_up() {
     assert_eq!(run(&mut ready(false), true, 9_000), None);
     let mut replica = ready(false);
     assert_eq!(run(&mut replica, false, 9_000), Some((at(1_000), Due::Hang)));
-    when(at(1_000), |cx| replica.keep_hung(at(3_000), Some(cx.now), cx));
+    when(at(1_000), |cx| replica.keep_hung(Some(at(3_000)), Some(cx.now), cx));
     assert!(!replica.takes_calls());
     let mut recovered = replica.clone();
-    assert!(when(at(1_001), |cx| recovered.handle_response(cx)) && recovered.takes_calls());
-    for expected in [(at(1_000), Due::Ask), (at(2_000), Due::Ask), (at(3_000), Due::Hang)] {
+    assert!(when(at(1_001), |cx| recovered.handle_response(cx)));
+    when(at(1_001), |cx| recovered.resume(secs(60), &Default::default(), cx));
+    assert!(recovered.takes_calls());
+
+    let decision = Due::Decide(Cause::Hang);
+    for expected in [(at(1_000), Due::Replace), (at(2_000), Due::Replace), (at(3_000), decision)] {
         assert_eq!(run(&mut replica, false, 9_000), Some(expected));
     }
 }
@@ -120,14 +130,15 @@ proptest! {
                     2 => _ = replica.handle_ready(secs(5), &supervisor, cx),
                     3 => _ = replica.handle_work(Work::ProbeFailed, &supervisor, now),
                     4 => _ = replica.handle_work(Work::ProbeSucceeded, &supervisor, now),
-                    5 => _ = replica.handle_response(cx),
-                    6 => replica.keep_hung(now + secs(2), Some(now), cx),
+                    5 => if replica.handle_response(cx) { replica.resume(secs(5), &supervisor, cx) },
+                    6 => replica.keep_hung(Some(now + secs(2)), Some(now), cx),
                     7 => replica.escalate(Cause::CrashLoop, cx),
                     8 => replica.decide_by(now + secs(1)),
-                    _ => replica.give_up(Stop { drain: secs(1), grace: secs(1) }, cx),
+                    _ => _ = replica.stop(Then::Continue, Stop { drain: secs(1), grace: secs(1) }, cx),
                 }
-                if let Some(Due::Hang | Due::Start(_)) = replica.on_timeout(&supervisor, cx) {
-                    replica.give_up(Stop::default(), cx);
+                let due = replica.on_timeout(&supervisor, cx);
+                if let Some(Due::Hang | Due::Start(_) | Due::Unverified | Due::Decide(Cause::Hang)) = due {
+                    replica.stop(Then::Continue, Stop::default(), cx);
                 }
             });
             prop_assert!(replica.has_process() || !had_process || input == 0);

@@ -16,8 +16,6 @@ use crate::supervisor::triage::{Circumstances, RECHECK_INTERVAL, is_leak, is_rec
 
 const SCRIPT: Purpose = Purpose::named("script/recover");
 
-/// The leader has this long to order a replacement. A restart that costs less is made at once.
-const REPLACEMENT_WAIT: Duration = Duration::from_secs(4);
 /// Rare heartbeats do not delay a restart by more than this.
 const NOTICE_MAX: Duration = Duration::from_millis(500);
 /// Most requests end within this many times the usual work time.
@@ -28,6 +26,12 @@ impl<M> Turn<'_, '_, M> {
     pub(super) fn symptoms(&self) -> Vec<Symptom> {
         let mut symptoms = (self.situation.symptoms)(self.id);
         symptoms.retain(|symptom| is_recoverable(symptom.cause));
+        // Where liveness probes have a threshold of their own, it alone says what a hang is.
+        if self.supervisor.verify
+            || self.replica.probes.as_ref().is_some_and(|probes| probes.has_liveness())
+        {
+            symptoms.retain(|symptom| symptom.cause != Cause::Hang);
+        }
         symptoms
     }
 
@@ -35,12 +39,16 @@ impl<M> Turn<'_, '_, M> {
         (self.situation.work_time)(self.id).unwrap_or_default()
     }
 
-    fn restart_cost(&self) -> Cost {
+    pub(super) fn restart_cost(&self) -> Cost {
         self.cost.with_work(self.work_time())
     }
 
     fn has_primary(&self) -> bool {
         self.situation.directory.leases().contains_key(&self.service)
+    }
+
+    pub(super) fn has_standby(&self) -> bool {
+        self.has_primary() && self.place.agents.len() > 1
     }
 
     fn state_replicas(&self) -> StateReplicas {
@@ -54,7 +62,7 @@ impl<M> Turn<'_, '_, M> {
     }
 
     /// Whether the process can be kept during a move. A primary has to make way for its standby.
-    fn can_hand_over(&self) -> bool {
+    pub(super) fn can_hand_over(&self) -> bool {
         self.situation.configuration.hands_over(self.place.stateful) && !self.has_primary()
     }
 
@@ -75,8 +83,7 @@ impl<M> Turn<'_, '_, M> {
             let Some(symptom) = symptoms.iter().find(|symptom| symptom.cause == cause) else {
                 return self.recovered();
             };
-            let wait = cost.wait(Loss::Whole, &self.supervisor).max(self.supervisor.verify_timeout);
-            let left = wait.saturating_sub(now.saturating_since(since));
+            let left = self.retry_wait().saturating_sub(now.saturating_since(since));
             if left.is_zero() && symptom.persists {
                 self.replica.lifecycle.fail_attempt(self.cx);
             } else {
@@ -105,37 +112,21 @@ impl<M> Turn<'_, '_, M> {
             due.retain(|cause| *cause != Cause::Errors);
             self.replica.lifecycle.fail_attempt(self.cx);
         }
-        if !(due.contains(&Cause::Hang) && self.keep_if_hung()) {
-            self.decide(&due);
-        }
+        if due.contains(&Cause::Hang) { self.wait_for_hang() } else { self.decide(&due) }
     }
 
-    /// Keeps a process that has begun to hang, where a restart would cost much. A replacement starts
-    /// on a spare host and whichever works first serves; without one, the hang is waited out.
-    pub(super) fn keep_if_hung(&mut self) -> bool {
-        let placement = self.situation.configuration.placement;
-        let cost = self.restart_cost();
-        let is_kept = self.supervisor.replace_hung
-            && placement.enabled
-            && placement.cancel
-            && self.can_hand_over()
-            && self.replica.lifecycle.misses_probes()
-            && cost.time() > REPLACEMENT_WAIT;
-        if !is_kept {
-            return false;
+    /// For how long the action `retry` waits for a fault to pass.
+    fn retry_wait(&self) -> Duration {
+        self.restart_cost().wait(Loss::Whole, &self.supervisor).max(self.supervisor.verify_timeout)
+    }
+
+    /// A process has not started or proven itself in time. It is stopped only if its recovery says so.
+    pub(super) fn fail(&mut self, cause: Cause) {
+        // While the guard refuses, this is still the same failure.
+        if self.replica.refused.is_none() {
+            self.replica.lifecycle.record_failure(cause, self.cx);
         }
-        let replicas = self.place.agents.len();
-        // Beside another replica, a replacement might add no capacity.
-        let has_spare_host = self.situation.hosts_up() > replicas;
-        // A hung stateful process that is moving gets no calls, so other replicas must take them.
-        let can_leave =
-            !self.place.stateful || (replicas > 1 && self.situation.is_state_within_reach(self.id));
-        let is_replaced = has_spare_host && can_leave && self.situation.monitors_all;
-        let wait =
-            if is_replaced { REPLACEMENT_WAIT } else { cost.wait(Loss::Whole, &self.supervisor) };
-        let until = self.after(wait);
-        self.replica.lifecycle.keep_hung(until, is_replaced.then_some(self.cx.now), self.cx);
-        true
+        self.decide(&[cause]);
     }
 
     /// Begins the recovery for the first of these causes that the guard permits.
@@ -187,7 +178,7 @@ impl<M> Turn<'_, '_, M> {
         }
     }
 
-    fn choose(&mut self, cause: Cause) -> Rung {
+    pub(super) fn choose(&mut self, cause: Cause) -> Rung {
         let situation = self.situation;
         let stateful = self.place.stateful;
         let available = Available {
@@ -239,10 +230,10 @@ impl<M> Turn<'_, '_, M> {
             usage.is_exhausted_for(wait, self.cx.now)
         };
         // A standby takes over from a primary, although it is not ready now.
-        let is_harmless = rung == Rung::Retry
-            || (total > 1 && self.has_primary())
-            || (cause == Cause::Handles && lacks_handles);
-        let agent_serves = self.replica.lifecycle.runs() && !is_harmless;
+        let is_harmless =
+            rung == Rung::Retry || self.has_standby() || (cause == Cause::Handles && lacks_handles);
+        let is_running = matches!(self.replica.lifecycle.state(), State::Running { .. });
+        let agent_serves = is_running && !is_harmless;
         let request = Request {
             agent: self.id,
             service: self.service,
@@ -269,22 +260,42 @@ impl<M> Turn<'_, '_, M> {
         if self.symptoms().iter().any(|symptom| symptom.cause == Cause::Errors) {
             self.replica.triage.note_errors(rung, self.cx.now);
         }
-        if rung == Rung::Retry && self.replica.lifecycle.runs() {
+
+        if rung != Rung::Retry || !self.replica.lifecycle.is_alive() {
+            self.stop(Then::Continue, self.stop_for(cause));
+        } else if let State::Running { .. } = self.replica.lifecycle.state() {
             self.decide_after(RECHECK_INTERVAL.min(self.supervisor.verify_timeout));
         } else {
-            self.stop(Then::Continue, self.stop_for(cause));
+            self.decide_after(self.retry_wait());
         }
+    }
+
+    /// How a process is stopped for a recovery.
+    fn stop_for(&self, cause: Cause) -> Stop {
+        if let Some(probes) = self.replica.probes.as_ref().filter(|probes| probes.have_failed()) {
+            // A process that hangs ignores the kubelet's signal and uses up its grace period.
+            let deployment = self.situation.configuration.deployment_of(self.service);
+            let (drain, grace) =
+                deployment.termination(probes.grace_period().unwrap_or(self.supervisor.shutdown));
+            return Stop { drain, grace };
+        }
+        if self.replica.lifecycle.runs() { self.drain_for(cause) } else { Stop::default() }
     }
 
     /// How a running process is stopped. Its requests get half of their remaining time, and keep the
     /// rest for a retry; one that leaks still works well, and gets all of `shutdown`.
-    pub(super) fn stop_for(&self, cause: Cause) -> Stop {
+    fn drain_for(&self, cause: Cause) -> Stop {
         let shutdown = self.supervisor.shutdown;
         let grace = if is_leak(cause) { shutdown } else { Duration::ZERO };
         if !self.supervisor.drain {
             return Stop::within(grace);
         }
         let notice = self.situation.configuration.notice().min(NOTICE_MAX);
+        // The requests of a process that was kept have had their time.
+        if cause == Cause::Hang && self.keeps_hung() {
+            return Stop { drain: notice.saturating_sub(self.hang_wait()), grace };
+        }
+
         let at = self.after(notice);
         let deadline = (self.situation.first_deadline)(self.id, at).unwrap_or(at);
         let for_requests = deadline.saturating_since(at) / 2;

@@ -6,6 +6,7 @@
 //! asked to move it.
 
 mod decision;
+mod hang;
 mod situation;
 mod turn;
 
@@ -39,6 +40,8 @@ pub(crate) struct Recovery {
     replicas: VecMap<AgentId, Replica>,
     shared: Shared,
     pub(crate) costs: Costs,
+    /// Whether the replicas of the cluster's first start are still to come.
+    awaits_set_up: bool,
 }
 
 /// A replica under supervision.
@@ -50,6 +53,10 @@ struct Replica {
     probes: Option<Box<Probes>>,
     /// Where its state comes from at the next start.
     source: StateSource,
+    /// Whether its process is the one with which the cluster was set up.
+    is_first_process: bool,
+    /// While its whole service hangs, it is recovered by then even if no other replica is back.
+    turn_at: Instant,
     holds: Holds,
     /// Why the guard refused last, so that each reason is recorded once.
     refused: Option<Discriminant<Refusal>>,
@@ -97,6 +104,11 @@ impl Replica {
             })
     }
 
+    /// Whether its starts get the supervisor's liveness probes. The cluster's first start does not.
+    fn is_start_probed(&self) -> bool {
+        self.probes.is_none() && !self.is_first_process
+    }
+
     /// The probes of Kubernetes go on without a supervisor.
     fn deadline(&self, is_supervised: bool) -> Option<Instant> {
         let own = if is_supervised { self.lifecycle.deadline() } else { None };
@@ -107,7 +119,12 @@ impl Replica {
 impl Recovery {
     pub(crate) fn new(directory: &Directory, is_first_boot: bool, now: Instant) -> Self {
         let costs = Costs::new(directory, is_first_boot, now);
-        Recovery { replicas: VecMap::new(), shared: Shared::default(), costs }
+        Recovery {
+            replicas: VecMap::new(),
+            shared: Shared::default(),
+            costs,
+            awaits_set_up: is_first_boot,
+        }
     }
 
     /// The replicas that this node supervises.
@@ -152,6 +169,20 @@ impl Recovery {
         self.is(id, |life| matches!(life.state(), State::Hung { .. }))
     }
 
+    /// The replicas whose hung processes are kept.
+    pub(crate) fn hung(&self) -> impl Iterator<Item = AgentId> {
+        let is_hung = |replica: &Replica| matches!(replica.lifecycle.state(), State::Hung { .. });
+        self.replicas.iter().filter(move |(_, replica)| is_hung(replica)).map(|(id, _)| *id)
+    }
+
+    /// The replicas that owe the supervisor no response to a liveness probe.
+    pub(crate) fn responsive(&self) -> impl Iterator<Item = AgentId> {
+        self.replicas
+            .iter()
+            .filter(|(_, replica)| !replica.lifecycle.misses_probes())
+            .map(|(id, _)| *id)
+    }
+
     /// Whether the probes of a replica report it as ready; `None` if it has none.
     pub(crate) fn readiness(&self, id: AgentId) -> Option<bool> {
         Some(self.replicas.get(&id)?.probes.as_ref()?.is_ready())
@@ -193,19 +224,15 @@ impl Recovery {
         replica.holds.is_draining = true;
     }
 
-    /// A hung replica is kept while it `has_replacement`, and is restarted otherwise.
+    /// See [`Turn::set_replacement`].
     pub(crate) fn set_replacement<M>(
         &mut self,
         id: AgentId,
         has_replacement: bool,
+        situation: &Situation<'_>,
         cx: &mut Context<'_, M>,
     ) {
-        if self.is_hung(id)
-            && let Some(replica) = self.replicas.get_mut(&id)
-        {
-            let until = if has_replacement { Instant::MAX } else { cx.now };
-            replica.lifecycle.keep_hung(until, None, cx);
-        }
+        self.turn(id, situation, cx, |turn| turn.set_replacement(has_replacement));
     }
 
     /// A replica will arrive that another node could not recover. The ladder continues from there.
@@ -234,6 +261,7 @@ impl Recovery {
     ) {
         let mut new: Vec<_> = replicas.iter().filter(|(id, _)| !self.supervises(*id)).collect();
         new.sort_by_key(|(id, _)| *id);
+        let is_first_process = !were_moved && std::mem::take(&mut self.awaits_set_up);
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for &(id, source) in new {
             let (service, place) = situation.service_of(id);
@@ -249,6 +277,8 @@ impl Recovery {
                 triage: Triage::default(),
                 probes,
                 source,
+                is_first_process,
+                turn_at: Instant::ZERO,
                 holds: Holds { is_standby, ..Holds::default() },
                 refused: None,
             };
@@ -288,9 +318,20 @@ impl Recovery {
         }
     }
 
-    /// A replica has responded to a liveness probe. True if that ends a hang.
+    /// A replica has responded to a liveness probe. True if it has counted as hung, so that
+    /// [`Recovery::resume`] has to follow.
     pub(crate) fn handle_response<M>(&mut self, id: AgentId, cx: &mut Context<'_, M>) -> bool {
         self.replicas.get_mut(&id).is_some_and(|replica| replica.lifecycle.handle_response(cx))
+    }
+
+    /// A hung replica responds again.
+    pub(crate) fn resume<M>(
+        &mut self,
+        id: AgentId,
+        situation: &Situation<'_>,
+        cx: &mut Context<'_, M>,
+    ) {
+        self.turn(id, situation, cx, |turn| turn.resume());
     }
 
     /// A request to a replica has succeeded.
@@ -369,13 +410,15 @@ impl Recovery {
         }
     }
 
-    /// Probes the processes that recoveries are starting; see [`Lifecycle::probe_start`].
-    pub(crate) fn probe_starts<M>(&mut self, missed_max: u32, cx: &mut Context<'_, M>) {
+    /// Probes the starting processes; see [`Lifecycle::probe_start`]. True if a decision is due.
+    pub(crate) fn probe_starts<M>(&mut self, missed_max: u32, cx: &mut Context<'_, M>) -> bool {
+        let mut is_due = false;
         for replica in self.replicas.values_mut() {
-            if replica.lifecycle.attempt().is_some() && replica.probes.is_none() {
-                replica.lifecycle.probe_start(missed_max, cx);
+            if replica.is_start_probed() && replica.lifecycle.probe_start(missed_max, cx) {
+                is_due = true;
             }
         }
+        is_due
     }
 
     /// When [`Recovery::on_timeout`] is due next.

@@ -30,6 +30,8 @@ pub(crate) struct Situation<'a> {
     pub(crate) work_time: &'a dyn Fn(AgentId) -> Option<Duration>,
     /// Whether a request to a replica has succeeded lately.
     pub(crate) serves_some: &'a dyn Fn(AgentId, Instant) -> bool,
+    /// The deadline of the latest request to a replica, even if that has ended.
+    pub(crate) latest_deadline: &'a dyn Fn(AgentId) -> Instant,
     /// The first deadline after an instant among the requests that a replica has.
     pub(crate) first_deadline: &'a dyn Fn(AgentId, Instant) -> Option<Instant>,
 }

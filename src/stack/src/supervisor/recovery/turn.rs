@@ -48,20 +48,32 @@ impl<M> Turn<'_, '_, M> {
         if !self.replica.lifecycle.start(self.cx.now) {
             return self.shared.gate.ended(self.id);
         }
-        if self.supervisor.verify {
-            self.check_start(Duration::ZERO);
-        }
         if let Some(probes) = &mut self.replica.probes {
             probes.started(self.cx.now);
         }
+        if self.supervisor.verify {
+            self.check_start(Duration::ZERO);
+        }
         self.replica.triage.usage = Usage::default();
         self.cx.start(self.id, self.replica.source);
+
+        // Silence counts only after a first response, so that one is asked for at once.
+        if self.supervisor.verify && self.replica.is_start_probed() {
+            self.cx.probe(self.id, Probe::Liveness);
+        }
     }
 
     fn check_start(&mut self, elapsed: Duration) {
+        let hang_ends = self.end_of_hung_start(elapsed).unwrap_or(Instant::MAX);
+        let fails_probes = self.replica.probes.as_ref().is_some_and(|probes| probes.have_failed());
+        if hang_ends <= self.cx.now || fails_probes {
+            self.cost.give_up(elapsed);
+            return self.fail(Cause::StartFailed);
+        }
+
         match self.cost.start_time_left(elapsed, &self.supervisor) {
-            Some(left) => self.decide_after(left),
-            None => self.replica.lifecycle.give_up(Stop::default(), self.cx),
+            Some(left) => self.decide_after(left.min(hang_ends - self.cx.now)),
+            None => self.fail(Cause::StartFailed),
         }
     }
 
@@ -73,6 +85,7 @@ impl<M> Turn<'_, '_, M> {
         match event {
             AgentEvent::Ready => self.handle_ready(),
             AgentEvent::Exited(exit) => {
+                self.replica.is_first_process = false;
                 let known = match exit {
                     Exit::OutOfMemory => Some(Cause::OutOfMemory),
                     Exit::CorruptState => Some(Cause::CorruptState),
@@ -91,13 +104,18 @@ impl<M> Turn<'_, '_, M> {
         }
     }
 
+    /// How long the work of a healthy process may take.
+    pub(super) fn work_max(&self) -> Duration {
+        let work = (self.situation.work_time)(self.id).unwrap_or(WORK_TIME_UNMEASURED);
+        work.mul_f64(self.situation.configuration.latency_ratio)
+    }
+
     fn handle_ready(&mut self) {
+        let work_max = self.work_max();
         let lifecycle = &mut self.replica.lifecycle;
         if let State::Starting { since, .. } = lifecycle.state() {
             self.cost.started(self.cx.now.saturating_since(since));
         }
-        let work = (self.situation.work_time)(self.id).unwrap_or(WORK_TIME_UNMEASURED);
-        let work_max = work.mul_f64(self.situation.configuration.latency_ratio);
         if !lifecycle.handle_ready(work_max, &self.supervisor, self.cx) {
             return;
         }
@@ -135,13 +153,11 @@ impl<M> Turn<'_, '_, M> {
         {
             match due {
                 Due::Start(elapsed) => self.check_start(elapsed),
-                Due::Hang => {
-                    if !self.keep_if_hung() {
-                        let stop = self.stop_for(Cause::Hang);
-                        self.replica.lifecycle.give_up(stop, self.cx);
-                    }
-                }
+                Due::Hang => self.wait_for_hang(),
+                Due::Replace => self.ask_for_replacement(),
+                Due::Unverified => self.fail(Cause::Unverified),
                 Due::Review => self.review(),
+                Due::Decide(Cause::Hang) => self.decide_hang(),
                 Due::Decide(cause) => self.decide(&[cause]),
                 Due::Ask => self.shared.move_requests.push((self.id, Cause::Unverified)),
                 Due::NotMoved => self.escalate(Cause::Unverified),
@@ -164,14 +180,14 @@ impl<M> Turn<'_, '_, M> {
             ProbeAction::Ready => self.cx.record(Record::AgentHealthy(agent)),
             // Nobody would start it again.
             ProbeAction::Kill if !self.supervisor.enabled => {}
-            // A process that hangs ignores the signal and uses up its grace period.
+            ProbeAction::Kill if !self.replica.lifecycle.is_alive() => {}
             ProbeAction::Kill => {
-                let of_probe =
-                    self.replica.probes.as_ref().and_then(|probes| probes.grace_period());
-                let deployment = self.situation.configuration.deployment_of(self.service);
-                let (drain, grace) =
-                    deployment.termination(of_probe.unwrap_or(self.supervisor.shutdown));
-                self.replica.lifecycle.give_up(Stop { drain, grace }, self.cx)
+                if let State::Starting { .. } = self.replica.lifecycle.state() {
+                    return self.fail(Cause::StartFailed);
+                }
+                // The kubelet has no wait beyond its failure threshold.
+                self.replica.lifecycle.keep_hung(None, None, self.cx);
+                self.decide_hang();
             }
         }
     }
