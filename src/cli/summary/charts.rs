@@ -98,7 +98,8 @@ fn fault_marks(scenario: &Scenario, outcome: &Outcome, width: usize) -> String {
     };
     let mut marks = vec![' '; width];
     for incident in &outcome.incidents {
-        let last = incident.end.map_or(width - 1, column);
+        let end = hms_trial::shown_end(incident.kind, incident.end, incident.recovered);
+        let last = end.map_or(width - 1, column);
         let first = column(incident.start);
         marks[first..=last.max(first)]
             .iter_mut()

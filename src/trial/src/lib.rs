@@ -58,7 +58,7 @@ pub use hms_sim::kernel::{QueueKind, TraceHash};
 pub use hms_sim::world::{Detail, LoadRecord, Requests, SeriesRow, TraceKind, TraceRow};
 pub use incidents::{
     Blockers, CauseKind, DetectionKind, FaultClass, Incident, Outage, OutageCause, Promise,
-    Restoration, RestoreSummary, fault_label, fault_targets, kind_name,
+    Restoration, RestoreSummary, fault_label, fault_targets, kind_name, shown_end,
 };
 pub use literal::literal;
 pub use objectives::{DEFINITIONS, Definition, Missing, Objective, ObjectiveKind, Scaling, Unit};
@@ -342,7 +342,6 @@ impl Trial {
             scalings: &recorder.scalings,
             persistence: &self.stack.state,
         });
-        let nodes = scenario.cluster.hosts.len() + scenario.loads.len();
         let cascade_evidence = checkers::cascades::Evidence {
             scenario,
             places: &places,
@@ -363,7 +362,7 @@ impl Trial {
                 &scenario.cluster,
                 trace,
                 &timeline,
-                nodes,
+                checkers::detectors::Monitors::of(scenario, &self.stack.health),
                 measured_from,
             ),
             alarms: checkers::alarms::check(&checkers::alarms::Evidence {

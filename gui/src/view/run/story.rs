@@ -210,8 +210,8 @@ fn amplification<'a>(
     (factor >= AMPLIFIED).then_some((&services[service].name, factor))
 }
 
-/// When a fault ended: as scheduled, or earlier for a hang that a restart has ended. The table of
-/// incidents has the beginning of a hang as its end.
+/// When a fault ended: as scheduled, or earlier for a hang that a restart has ended. Tables of
+/// incidents up to 0.5 have the beginning of a hang as its end.
 fn end_of(chronicle: &Chronicle, episode: &Episode) -> Option<Instant> {
     let scheduled =
         chronicle.schedule.faults.get(episode.fault.index()).and_then(|fault| fault.end);

@@ -81,7 +81,7 @@ pub struct Episode {
     pub victims: String,
     /// Beginning of the fault.
     pub start: Instant,
-    /// Its end; none if it lasts beyond the run.
+    /// Its end, or the recovery that has cured a hang sooner; none if it lasts beyond the run.
     pub end: Option<Instant>,
     /// When a node detected it first.
     pub detected: Option<Instant>,
@@ -375,7 +375,7 @@ fn episodes(incidents: &DataFrame, chronicle: &Chronicle) -> Vec<Episode> {
             kind: kinds[row].clone().unwrap_or_default(),
             victims: victims[row].clone().unwrap_or_default(),
             start: starts[row].unwrap_or_default(),
-            end: ends[row],
+            end: hms_trial::shown_end(fault.kind.facts().name, ends[row], recovered[row]),
             detected: detected[row],
             detector: detectors[row].map(NodeId),
             notice: notices[row].clone(),

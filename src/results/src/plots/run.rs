@@ -184,7 +184,7 @@ fn faults(incidents: &DataFrame) -> Vec<Fault> {
         kind,
         victims,
         start: start[row].unwrap_or_default(),
-        end: end[row],
+        end: hms_trial::shown_end(&kinds[row], end[row], recovered[row]),
         noticed: noticed[row],
         recovered: recovered[row],
         restore: restore[row],

@@ -146,7 +146,8 @@ const INCIDENTS: &[ColumnDefinition] = columns! {
     "victims" Text "" always "The target of the fault, as text.";
     "start_ns" Integer "ns" always "Beginning of the fault.";
     "end_ns" Integer "ns" maybe "End of the fault; null if it lasts beyond the run. Equals \
-        `start_ns` for a momentary fault.";
+        `start_ns` for a momentary fault. A hang has its scheduled end, even if a restart has \
+        cured it sooner.";
     "detected_ns" Integer "ns" maybe "When a node first detected it, by any of the records under `notice`.";
     "detector" Id "" maybe "The node that detected it first.";
     "actions" Integer "count" always "Recovery actions begun on affected replicas while the \
@@ -155,7 +156,7 @@ const INCIDENTS: &[ColumnDefinition] = columns! {
     "verified_ns" Integer "ns" maybe "When every replica that went down had served a request again.";
     "detection_s" Float "s" maybe "Time to detect: from the first effect of the fault to its detection.";
     "recovery_s" Float "s" maybe "Time to recover: from when recovery was possible (the end of a \
-        lasting fault, the start of a momentary one) until it was complete.";
+        lasting fault, the start of a momentary one or a hang) until it was complete.";
     "outage_s" Float "s" maybe "From the start of the fault until recovery was complete.";
     "notice" Text "" maybe "How it was detected: suspected, failed, degraded, node degraded, ejected or breaker.";
     "cause" Text "" maybe "The cause that the detection gave; ejections and breakers give none.";

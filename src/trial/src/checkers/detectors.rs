@@ -9,17 +9,17 @@
 //!
 //! A suspicion is a mistake where the trace does not mark it as justified (the peer down, paused or
 //! cut off). A mistake ends when the observer trusts again, when the peer goes down or is paused
-//! (it is right then), when the observer crashes, or with the run. Pairs are all of an observer
-//! that can suspect (hosts and ingress nodes) and a host, whether or not the observer watches the
-//! host itself: its calls rest on the belief either way. Everything but T_D is measured from the
-//! end of the warm-up on.
+//! (it is right then), when the observer crashes, or with the run. T_MR and P_A count only the
+//! pairs of a host and one of its [monitors](Monitors). Everything but T_D is measured from the end
+//! of the warm-up on.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::statistics::{mean, quantile, ratio};
 use hms_machine::{Instant, NodeId, Record};
-use hms_scenario::model::Cluster;
+use hms_scenario::model::{Cluster, Scenario};
 use hms_sim::world::{TraceKind, TraceRow};
+use hms_stack::health::{HealthConfiguration, HealthMode};
 
 use crate::incidents::is_late;
 use crate::timeline::Timeline;
@@ -56,24 +56,61 @@ pub struct Detectors {
     pub per_detection: Option<f64>,
 }
 
-/// Reads the figures off a trace; `observers` nodes can suspect, the first of them hosts.
+/// Who monitors a host: the next hosts of a ring, and every ingress node.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Monitors {
+    hosts: usize,
+    /// The number of hosts that monitor each host.
+    next: usize,
+    ingress_nodes: usize,
+}
+
+impl Monitors {
+    pub(crate) fn of(scenario: &Scenario, health: &HealthConfiguration) -> Self {
+        let hosts = scenario.cluster.hosts.len();
+        let others = hosts.saturating_sub(1);
+        let next = match health.mode {
+            HealthMode::Heartbeat => others.min(health.monitors as usize),
+            HealthMode::Swim => others,
+        };
+        Monitors { hosts, next, ingress_nodes: scenario.loads.len() }
+    }
+
+    fn include(self, observer: NodeId, host: NodeId) -> bool {
+        observer.index() >= self.hosts
+            || (observer.index() + self.hosts).saturating_sub(host.index()) % self.hosts
+                <= self.next
+    }
+
+    /// The pairs that a host forms with the other hosts that are `working` and with the ingress
+    /// nodes, as their monitor or monitored by them.
+    fn pairs_of(self, host: usize, working: &BTreeSet<usize>) -> usize {
+        if self.next + 1 == self.hosts {
+            return 2 * working.len() + self.ingress_nodes;
+        }
+
+        let neighbours = (1..=self.next).flat_map(|step| [host + step, host + self.hosts - step]);
+        neighbours.filter(|other| working.contains(&(other % self.hosts))).count()
+            + self.ingress_nodes
+    }
+}
+
+/// Reads the figures off a trace.
 pub(crate) fn check(
     cluster: &Cluster,
     trace: &[TraceRow],
     timeline: &Timeline,
-    observers: usize,
+    monitors: Monitors,
     warmup: Instant,
 ) -> Detectors {
-    let mut reader = Reader { warmup, ..Reader::default() };
+    let mut reader = Reader { warmup, monitors, ..Reader::default() };
     for row in trace {
         reader.read(row, cluster);
     }
-    reader.mistakes.retain(|_, since| {
-        reader.mistaken += timeline.end.saturating_since(*since).as_secs_f64();
-        false
-    });
+    reader.correct(|_, _| true, timeline.end);
+
     let hosts = timeline.works.len() as f64;
-    let pair_seconds = pair_seconds(timeline, observers, warmup);
+    let pair_seconds = pair_seconds(timeline, monitors, warmup);
     let count = reader.count as f64;
     let node_hours = hosts * timeline.end.saturating_since(warmup).as_secs_f64() / 3600.0;
     let mut times = reader.detections;
@@ -87,8 +124,8 @@ pub(crate) fn check(
         suspicions: reader.suspicions,
         mistakes: reader.count,
         mistake_duration: ratio(reader.mistaken, count),
-        mistake_recurrence: ratio(pair_seconds, count),
-        query_accuracy: ratio(pair_seconds - reader.mistaken, pair_seconds),
+        mistake_recurrence: ratio(pair_seconds, reader.count_of_monitors as f64),
+        query_accuracy: ratio(pair_seconds - reader.mistaken_of_monitors, pair_seconds),
         per_node_hour: ratio(count, node_hours),
         per_detection: ratio(count, reader.suspicions as f64),
     }
@@ -136,6 +173,7 @@ fn mean_time_to_suspect(
 #[derive(Default)]
 struct Reader {
     warmup: Instant,
+    monitors: Monitors,
     /// Hosts that are down, since when, and whether any node has suspected them.
     down: BTreeMap<NodeId, (Instant, bool)>,
     failures: usize,
@@ -146,6 +184,10 @@ struct Reader {
     /// Mistakes that are not corrected, by observer and peer.
     mistakes: BTreeMap<(NodeId, NodeId), Instant>,
     mistaken: f64,
+    /// The parts of `count` and `mistaken` that are about a host which the observer monitors. It
+    /// suspects others only while it stands in for their monitors.
+    count_of_monitors: usize,
+    mistaken_of_monitors: f64,
 }
 
 impl Reader {
@@ -184,6 +226,7 @@ impl Reader {
         self.suspicions += 1;
         if !justified {
             self.count += 1;
+            self.count_of_monitors += usize::from(self.monitors.include(observer, peer));
             self.mistakes.insert((observer, peer), at);
         }
     }
@@ -192,30 +235,43 @@ impl Reader {
         self.mistakes.retain(|(observer, peer), since| {
             let over = ends(*observer, *peer);
             if over {
-                self.mistaken += at.saturating_since(*since).as_secs_f64();
+                let seconds = at.saturating_since(*since).as_secs_f64();
+                self.mistaken += seconds;
+                if self.monitors.include(*observer, *peer) {
+                    self.mistaken_of_monitors += seconds;
+                }
             }
             !over
         });
     }
 }
 
-/// Time in which observer and peer both work, summed over all pairs. Ingress nodes never fail.
-fn pair_seconds(timeline: &Timeline, observers: usize, warmup: Instant) -> f64 {
-    let ingress_nodes = observers.saturating_sub(timeline.works.len()) as f64;
-    let mut changes: Vec<(Instant, f64)> = Vec::new();
-    for stretch in timeline.works.iter().flatten() {
-        changes.push((stretch.from.max(warmup), 1.0));
-        changes.push((stretch.until.max(warmup), -1.0));
+/// Time in which a host and its monitor both work, summed over all pairs. Ingress nodes never fail.
+fn pair_seconds(timeline: &Timeline, monitors: Monitors, warmup: Instant) -> f64 {
+    // At each of these instants, a host begins or ceases to work.
+    let mut changes: Vec<(Instant, usize)> = Vec::new();
+    for (host, stretches) in timeline.works.iter().enumerate() {
+        for stretch in stretches {
+            changes.push((stretch.from.max(warmup), host));
+            changes.push((stretch.until.max(warmup), host));
+        }
     }
-    changes.push((timeline.end, 0.0));
     changes.sort_by_key(|(at, _)| *at);
-    let mut working = 0.0;
+
+    let mut working = BTreeSet::new();
+    let mut pairs = 0;
     let mut since = warmup;
     let mut sum = 0.0;
-    for (at, change) in changes {
-        sum += at.saturating_since(since).as_secs_f64() * working * (working - 1.0 + ingress_nodes);
-        working += change;
+    for (at, host) in changes {
+        sum += at.saturating_since(since).as_secs_f64() * pairs as f64;
         since = at;
+
+        if working.remove(&host) {
+            pairs -= monitors.pairs_of(host, &working);
+        } else {
+            pairs += monitors.pairs_of(host, &working);
+            working.insert(host);
+        }
     }
     sum
 }
@@ -228,8 +284,25 @@ mod tests {
     use crate::fixture::{made, row, secs, suspected, trusted};
 
     fn found(trace: Vec<TraceRow>) -> Detectors {
+        found_by(3, trace)
+    }
+
+    fn found_by(next: usize, trace: Vec<TraceRow>) -> Detectors {
         let made = made("", trace, &Harm::default());
-        check(&made.scenario.cluster, &made.trace, &made.timeline, 4, secs(0))
+        let monitors = Monitors { hosts: 4, next, ingress_nodes: 0 };
+        check(&made.scenario.cluster, &made.trace, &made.timeline, monitors, secs(0))
+    }
+
+    #[test]
+    fn only_a_host_and_its_monitor_are_a_pair() {
+        let of_monitor = [suspected(10, 1, 0, false), trusted(16, 1, 0)];
+        let of_stand_in = [suspected(20, 2, 0, false), trusted(22, 2, 0)];
+        let crash = row(60, TraceKind::NodeDown(NodeId(3)));
+        let found = found_by(1, of_monitor.into_iter().chain(of_stand_in).chain([crash]).collect());
+
+        // Four pairs for a minute, and then two.
+        assert_eq!((found.mistakes, found.mistake_recurrence), (2, Some(360.0)));
+        assert_eq!(found.query_accuracy, Some(354.0 / 360.0));
     }
 
     #[test]

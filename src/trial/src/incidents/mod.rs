@@ -21,7 +21,7 @@ mod worst;
 use std::collections::BTreeSet;
 
 use hms_machine::{AgentId, Cause, Duration, Instant, NodeId, Record};
-use hms_scenario::model::Scenario;
+use hms_scenario::model::{FaultKind, Scenario};
 use hms_sim::faults::{FaultId, Schedule};
 use hms_sim::services::placement::Placement;
 use hms_sim::world::{
@@ -62,10 +62,10 @@ pub struct Incident {
     pub victims: String,
     /// Beginning of the fault.
     pub start: Instant,
-    /// End of the fault; `None` if it lasts beyond the run.
+    /// End of the fault; `None` if it lasts beyond the run. A hang has its scheduled end, even if a
+    /// restart has cured it sooner.
     pub end: Option<Instant>,
-    /// When the schedule ends the fault if nothing is done, even beyond the run. Unlike `end`, it
-    /// gives a hang its length.
+    /// When the schedule ends the fault if nothing is done, even beyond the run.
     pub passes: Option<Instant>,
     /// When the fault began to show; `None` if it never did.
     pub shown: Option<Instant>,
@@ -144,6 +144,14 @@ pub fn fault_label<'a>(name: &'a str, kind: &'a str) -> &'a str {
     if is_generated || name.is_empty() { kind } else { name }
 }
 
+/// Until when a fault of this `kind` is shown: its `end`, or for a hang the recovery that has cured
+/// it sooner. `None`: beyond the run.
+pub fn shown_end<T: PartialOrd>(kind: &str, end: Option<T>, recovered: Option<T>) -> Option<T> {
+    let is_hang = kind == FaultKind::Hang.facts().name;
+    let is_cured_first = is_hang && recovered.is_some() && (end.is_none() || recovered < end);
+    if is_cured_first { recovered } else { end }
+}
+
 impl Incident {
     /// What it is called for people; see [`fault_label`].
     pub fn label(&self) -> &str {
@@ -156,12 +164,16 @@ impl Incident {
         Some(self.detected?.saturating_since(self.shown?))
     }
 
-    /// From the moment from which recovery was possible (the end of a lasting fault, the beginning
-    /// of a momentary one) until nothing was left of it.
+    /// From when on recovery was possible: the end of a lasting fault, or the beginning of a
+    /// momentary one or a hang, which a restart cures at any time.
+    pub(crate) fn recoverable_from(&self) -> Option<Instant> {
+        if self.restoration.kind == FaultClass::Hang { Some(self.start) } else { self.end }
+    }
+
+    /// From when recovery was possible until nothing was left of the fault.
     pub fn recovery_time(&self) -> Option<Duration> {
-        self.recovered.map(|recovered| {
-            recovered.saturating_since(self.end.unwrap_or(self.start).max(self.start))
-        })
+        let from = self.recoverable_from().unwrap_or(self.start).max(self.start);
+        Some(self.recovered?.saturating_since(from))
     }
 
     /// From the first detection until service was restored; where the state of what was down was

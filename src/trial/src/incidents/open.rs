@@ -1,6 +1,6 @@
 //! Follows an incident from the beginning of its fault until nothing of it is left.
 
-use hms_machine::{AgentId, Duration, Exit, Instant, NodeId, Record};
+use hms_machine::{AgentId, Cause, Duration, Exit, Instant, NodeId, Record, Rung};
 use hms_scenario::model::{Aftermath, FaultKind, Scenario};
 use hms_sim::faults::{FaultId, ScheduledFault, Victims};
 use hms_sim::services::placement::Placement;
@@ -27,6 +27,8 @@ pub(super) struct Open<'a> {
     active: bool,
     /// Agents that are stuck by this fault: a restart frees them before the fault's own end.
     stuck: Vec<AgentId>,
+    /// Processes that a recovery from this fault is stopping, although the fault may have passed.
+    stopping: Vec<(AgentId, NodeId)>,
     down_nodes: Vec<NodeId>,
     down_agents: Vec<AgentId>,
     /// Agents that went down and have not served since.
@@ -53,8 +55,6 @@ impl<'a> Open<'a> {
         let facts = fault.kind.facts();
         let run_end = Instant::ZERO + scenario.run.duration;
         let hang = matches!(fault.kind, FaultKind::Hang);
-        // A restart can end a hang at any time, so recovery is counted from its beginning.
-        let instant = facts.is_instantaneous || hang;
         // Two crashes can affect the same hosts: these are not back before both are repaired.
         let crash = matches!(fault.kind, FaultKind::Crash { .. });
         let down_nodes: Vec<_> =
@@ -80,7 +80,11 @@ impl<'a> Open<'a> {
             promise: Promise { detected: facts.is_failure, healed: facts.is_curable },
             victims: victims_text(fault, scenario),
             start: fault.start,
-            end: if instant { Some(fault.start) } else { fault.end.filter(|end| *end <= run_end) },
+            end: if facts.is_instantaneous {
+                Some(fault.start)
+            } else {
+                fault.end.filter(|end| *end <= run_end)
+            },
             passes: fault.end,
             shown: None,
             known,
@@ -113,7 +117,9 @@ impl<'a> Open<'a> {
             agents,
             fault,
             aftermath: facts.aftermath,
-            active: !instant,
+            // A hang lasts while replicas are stuck, since a restart ends it.
+            active: !facts.is_instantaneous && !hang,
+            stopping: Vec::new(),
             began,
             crash,
             down_nodes,
@@ -133,6 +139,10 @@ impl<'a> Open<'a> {
         {
             self.incident.finds_no_process = false;
         }
+        if let TraceKind::AgentDown { agent, node, .. } = row.kind {
+            remove(&mut self.stopping, (agent, node));
+        }
+
         match row.kind {
             TraceKind::FaultEnded(id) if id == self.incident.fault => {
                 self.active = false;
@@ -215,6 +225,7 @@ impl<'a> Open<'a> {
         if !self.incident.downed.contains(&agent) {
             return;
         }
+        self.stopping.retain(|(stopped, _)| *stopped != agent);
         remove(&mut self.stuck, agent);
         remove(&mut self.down_agents, agent);
         remove(&mut self.unserved, agent);
@@ -223,9 +234,9 @@ impl<'a> Open<'a> {
         self.close(at);
     }
 
-    /// Notes when no affected agent is stuck any more.
+    /// Notes when no affected agent is stuck any more, or is about to be stopped for that.
     fn free(&mut self, at: Instant) {
-        if self.stuck.is_empty() && self.incident.freed.is_none() {
+        if self.stuck.is_empty() && self.stopping.is_empty() && self.incident.freed.is_none() {
             self.incident.freed = Some(at);
         }
     }
@@ -246,6 +257,7 @@ impl<'a> Open<'a> {
     pub(super) fn close(&mut self, at: Instant) {
         let nothing_left = !self.active
             && self.stuck.is_empty()
+            && self.stopping.is_empty()
             && self.down_nodes.is_empty()
             && self.down_agents.is_empty()
             && self.suspicions.is_empty();
@@ -301,8 +313,15 @@ impl<'a> Open<'a> {
                 self.suspicions.push((node, peer));
             }
             Record::Trusted(peer) => self.suspicions.retain(|known| *known != (node, peer)),
-            Record::RecoveryStarted { agent, .. } if self.agents.contains(&agent) => {
-                self.incident.actions += 1
+            Record::RecoveryStarted { agent, rung, cause, .. } if self.agents.contains(&agent) => {
+                self.incident.actions += 1;
+
+                // A move that the leader orders keeps the old process, and may be cancelled.
+                let keeps_process =
+                    rung == Rung::Retry || (rung == Rung::Relocate && cause != Cause::Hang);
+                if !keeps_process && truth.down.ready.contains(&(agent, node)) {
+                    add(&mut self.stopping, (agent, node));
+                }
             }
             _ => {}
         }

@@ -50,7 +50,8 @@ impl Incident {
     /// detect, or the fault itself lasts beyond the run.
     pub fn recovery_or_worst(&self, run: Duration) -> Option<Duration> {
         let is_noticed_hang = self.restoration.kind == FaultClass::Hang && self.detected.is_some();
-        let counts = (self.had_to_be_detected() || is_noticed_hang) && self.end.is_some();
+        let counts =
+            (self.had_to_be_detected() || is_noticed_hang) && self.recoverable_from().is_some();
         counts.then(|| self.recovery_time().filter(|_| self.detected.is_some()).unwrap_or(run))
     }
 

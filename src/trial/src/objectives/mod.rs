@@ -294,11 +294,11 @@ definitions! {
     MistakeDuration = "mistake_duration", Seconds, MINIMISE, NoMistake, Unscaled,
         "Mean time from an unjustified suspicion until it was corrected (T_M of Chen et al. 2002).";
     MistakeRecurrence = "mistake_recurrence", Seconds, MAXIMISE, NoMistake, Unscaled,
-        "Mean time between unjustified suspicions of a pair of nodes: time in which both work / \
-        such suspicions (T_MR).";
+        "Mean time between a monitor's unjustified suspicions of one host: time in which both \
+        work / such suspicions (T_MR).";
     QueryAccuracy = "query_accuracy", Ratio, MAXIMISE, NoMistake, Unscaled,
-        "Share of the time in which two nodes work and neither wrongly suspects the other, over \
-        all pairs (P_A).";
+        "Share of the time in which a monitor is right about a working host that it monitors, \
+        over all such pairs (P_A).";
     Cascades = "cascades", Count, MINIMISE, Never, Unscaled,
         "Failures caused by a recovery action, or by overload that spread along a call or \
         dependency, whole run.";

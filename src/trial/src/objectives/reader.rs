@@ -351,7 +351,7 @@ impl<'a> Reader<'a> {
     fn buckets_with_incident(&self, end: u64) -> Vec<Range<u64>> {
         let mut ranges = Vec::new();
         for incident in &self.incidents {
-            let fault_end = incident.end.unwrap_or(incident.start);
+            let fault_end = incident.recoverable_from().unwrap_or(incident.start);
             let closed = incident.verified.unwrap_or(Instant::MAX).max(fault_end);
             ranges.push(bucket_of(incident.start)..bucket_of(closed).saturating_add(1).min(end));
         }

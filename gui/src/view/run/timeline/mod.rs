@@ -232,7 +232,8 @@ impl Tracks<'_> {
                 let episode = &episodes[place_of];
                 let lane = self.faults.entry(episode.kind.replace('_', " ")).or_default();
                 let began = matches!(row.kind, TraceKind::FaultBegan(_));
-                if began && episode.end == Some(episode.start) {
+                // The trace ends a hang as scheduled, even if a restart has cured it long before.
+                if began && (episode.end == Some(episode.start) || episode.kind == "hang") {
                     lane.track.mark(Look::Fault, at, place);
                 } else if began {
                     lane.enter(Look::Fault, at, place);

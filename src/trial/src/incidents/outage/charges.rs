@@ -5,7 +5,8 @@
 //! made, so failing it sooner gains nothing. It is charged to the first of these that exists:
 //!
 //! 1. the faults that act on the service at which it failed, and cause such failures;
-//! 2. the faults of the preceding misses at that service: an after-effect, such as an open breaker;
+//! 2. the faults of the preceding misses at that service: an after-effect, such as an open breaker,
+//!    or a relapse before any newer fault of that service;
 //! 3. the latest fault of that service, if it acts or has recently ended;
 //! 4. the faults of the preceding misses elsewhere, or else the latest fault anywhere.
 //!
@@ -184,9 +185,15 @@ impl Ledger<'_> {
             // Requests that stall have no service: they go with the failures around them.
             let preceding =
                 if why.is_some() { self.by_service.get(&service) } else { self.latest.as_ref() };
+            // Misses that return are a relapse, unless the service has had another fault since.
+            let is_newer = |fault: &Account<'_>| {
+                fault.acts_until(why).is_some()
+                    && preceding.is_some_and(|last| last.at.bucket < fault.event.start)
+            };
             let verdict = after_effect
                 .or_else(|| self.continued(preceding, WINDOW))
                 .or_else(|| self.newest(Ground::Service, |fault| fault.acts_in(row, why)))
+                .or_else(|| self.newest(Ground::Service, is_newer))
                 .or_else(|| self.continued(preceding, STAYS))
                 .or_else(|| self.newest(Ground::Service, |fault| fault.acts_until(why).is_some()))
                 .or_else(|| {

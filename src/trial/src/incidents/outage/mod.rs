@@ -143,7 +143,7 @@ pub(super) fn find(evidence: &Evidence<'_>, incidents: &mut [Incident]) -> Vec<O
 /// When a fault could no longer affect callers: it has ended, and what it took down is ready; the
 /// end of time if that never happened.
 pub(crate) fn over(incident: &Incident, timeline: &Timeline) -> Instant {
-    if let Some(end) = incident.end
+    if let Some(end) = incident.recoverable_from()
         && let Some(freed) = incident.freed
         && let Some(ready) = timeline.all_ready(&incident.downed, incident.start)
     {
