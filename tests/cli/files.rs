@@ -72,6 +72,21 @@ fn check_warns_of_a_stated_start_timeout_below_the_start_up_time() {
 }
 
 #[test]
+fn check_warns_of_liveness_probes_that_a_healthy_replica_cannot_answer_in_time() {
+    let bench = Bench::new();
+    let warns = |service: &str, failures: u32| {
+        let scenario =
+            format!("version = 1\ncluster.nodes = 1\nservice = [{{ name = 'api', {service} }}]");
+        bench.write("slow.toml", &format!("stack = 'stack.toml'\n{scenario}"));
+        bench.write("stack.toml", &format!("supervisor.probe_failures = {failures}"));
+        bench.hms(&["check", "slow.toml"]).ok().contains("can take 1s to answer a probe")
+    };
+    for service in ["slowest_check = '1s'", "health = 'workers', workers = 1, work = '1s'"] {
+        assert!(warns(service, 3) && !warns(service, 5), "{service}");
+    }
+}
+
+#[test]
 fn schemas_are_json_and_have_a_form_to_read() {
     let bench = Bench::new();
     for subject in ["scenario", "stack", "campaign"] {
@@ -127,4 +142,27 @@ fn a_damaged_table_is_not_exported() {
     bench
         .hms(&["export", "a", "--table", "series"])
         .fails(1, &["series.parquet differs from what was written"]);
+}
+
+#[test]
+fn a_search_says_first_and_in_its_answer_that_errors_come_from_the_start_of_the_cluster() {
+    let bench = Bench::new();
+    bench.write(
+        "cold.toml",
+        "version = 1
+        run = { duration = '7s', warmup = '3s' }
+        cluster.nodes = 1
+        service = [{ name = 'api', startup = '2s', needs = ['db'] }, { name = 'db', startup = '2s' }]
+        load = [{ service = 'api', arrivals = '10/s', timeout = '200ms' }]",
+    );
+    let search = ["evolve", "cold.toml", "--genes", "retry", "--trials", "20", "--no-stress"];
+    let hms = |more: &[&str]| bench.hms(&[&search, more].concat());
+
+    let warning = "api needs up to 4.0 s to be ready";
+    hms(&["--dry-run"]).fails(0, &[warning, "run.running = true", "run.warmup = \"6s\""]);
+    assert!(hms(&["--json"]).json()["warnings"].to_string().contains(warning));
+    for fix in ["run.running=true", "run.warmup=6s"] {
+        let planned = hms(&["--dry-run", "--set", fix]);
+        assert!(!planned.ok().is_empty() && !planned.stderr.contains(warning), "{fix}");
+    }
 }

@@ -240,7 +240,7 @@ fn check(path: &Path, stacks: &[Configuration]) -> Result<FileReport, String> {
             let warnings = [
                 plausibility::warnings(scenario),
                 plausibility::too_few_hosts(scenario, inputs.stack()),
-                stacks.flat_map(|stack| plausibility::starts_cut_short(scenario, stack)).collect(),
+                stacks.flat_map(|stack| plausibility::hasty_supervision(scenario, stack)).collect(),
                 ineffective_settings(inputs.stack(), &[scenario.as_ref()]),
             ]
             .concat();

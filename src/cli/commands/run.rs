@@ -156,7 +156,7 @@ fn simulate(inputs: &Inputs, arguments: &Arguments) -> Result<run::Outcome, Fail
 fn warn(inputs: &Inputs, quiet: bool) {
     warn_of_ineffective_settings(inputs.stack());
     if !quiet {
-        let checks = [plausibility::too_few_hosts, plausibility::starts_cut_short];
+        let checks = [plausibility::too_few_hosts, plausibility::hasty_supervision];
         for warning in checks.iter().flat_map(|check| check(inputs.scenario(), inputs.stack())) {
             output::message(&format!("warning: {warning}"));
         }

@@ -4,8 +4,8 @@
 //! Everything is estimated optimistically: medians without any queue, the nearest replica, and load
 //! that is spread evenly. So a warning means that things go wrong even without faults.
 
-use hms_machine::{Distribution, Membership, NodeId, Seed, ServiceId};
-use hms_scenario::model::{Bursts, Call, CallMode, Operation, Path, Scenario};
+use hms_machine::{Distribution, Duration, Membership, NodeId, Seed, ServiceId};
+use hms_scenario::model::{Bursts, Call, CallMode, Health, Operation, Path, Scenario};
 use hms_sim::cluster::topology::{Distance, Topology};
 use hms_sim::services::placement::Placement;
 use hms_stack::Configuration;
@@ -75,18 +75,19 @@ pub fn too_few_hosts(scenario: &Scenario, stack: &Configuration) -> Vec<String> 
     found
 }
 
-/// The services whose starts take longer than the stack allows, each with its fix.
-pub fn starts_cut_short(scenario: &Scenario, stack: &Configuration) -> Vec<String> {
+/// The services whose healthy starts or health checks take longer than the supervisor allows, each
+/// with its fix.
+pub fn hasty_supervision(scenario: &Scenario, stack: &Configuration) -> Vec<String> {
     let mut found = Vec::new();
     for (index, service) in scenario.services.iter().enumerate() {
         let supervisor = stack.with_settings(&stack.overrides.of_service(&service.name)).supervisor;
+        if !supervisor.enabled || !supervisor.verify || service.external {
+            continue;
+        }
+
         let startup = scenario.slow_startup(ServiceId::from_index(index));
-        let is_supervised = supervisor.enabled && supervisor.verify && !service.external;
-        if let Some(limit) = supervisor.start_timeout
-            && limit < startup
-            && is_supervised
-        {
-            let startup = hms_machine::Duration::from_nanos(round(startup.as_nanos() as f64));
+        if let Some(limit) = supervisor.start_timeout.filter(|limit| *limit < startup) {
+            let startup = Duration::from_nanos(round(startup.as_nanos() as f64));
             found.push(format!(
                 "supervisor.start_timeout is {limit}, but service {} takes up to {startup} to \
                  start: such starts are stopped before they are ready. Raise it, or remove it so \
@@ -94,8 +95,52 @@ pub fn starts_cut_short(scenario: &Scenario, stack: &Configuration) -> Vec<Strin
                 service.name
             ));
         }
+
+        // Probes that need a worker wait for a whole request when all workers are busy.
+        let server = &service.server;
+        let own_time = |operation: &Operation| {
+            operation.work.mean() + operation.wait.as_ref().map_or(0.0, Distribution::mean)
+        };
+        let request = service.operations.iter().map(own_time).fold(0.0, f64::max);
+        let behind_workers = (server.when_checked() == Health::Workers)
+            .then(|| Duration::from_nanos(round(request / f64::from(service.workers))));
+        let limit = supervisor.liveness_timeout();
+        if let Some(slowest) = server.slowest_check.max(behind_workers).filter(|time| *time > limit)
+        {
+            found.push(format!(
+                "supervisor.probe_every × supervisor.probe_failures is {limit}, but service {} can \
+                 take {slowest} to answer a probe (see its `slowest_check` and `health`): healthy \
+                 replicas then count as hung. Raise one of the two",
+                service.name
+            ));
+        }
     }
     found
+}
+
+/// The service that is ready last when the cluster starts, and when if its start is slow; `None` if the cluster is
+/// running already.
+pub fn last_to_start(scenario: &Scenario) -> Option<(&str, Duration)> {
+    if scenario.run.running {
+        return None;
+    }
+
+    // A service starts after those that it needs. Each pass settles one more level of these.
+    let services = &scenario.services;
+    let mut ready = vec![Duration::ZERO; services.len()];
+    for _ in services {
+        let before = ready.clone();
+        for (index, service) in services.iter().enumerate() {
+            let needed = service.needs.iter().map(|need| ready[need.index()]).max();
+            let own = scenario.slow_startup(ServiceId::from_index(index));
+            ready[index] = needed.unwrap_or_default().saturating_add(own);
+        }
+        if ready == before {
+            break;
+        }
+    }
+
+    services.iter().map(|service| service.name.as_str()).zip(ready).max_by_key(|(_, at)| *at)
 }
 
 /// The built-in stack `full` is meant for small clusters too, where it has three voters.
@@ -213,24 +258,21 @@ impl<'a> Deployment<'a> {
     fn timeouts(&self) -> Vec<String> {
         let responses = self.responses();
         let mut found = Vec::new();
-        let mut check = |caller: String,
-                         service: ServiceId,
-                         operation: usize,
-                         timeout: hms_machine::Duration,
-                         trip: f64| {
-            let needed = trip + responses[service.index()][operation];
-            if needed > timeout.as_nanos() as f64 {
-                let time = |nanos: f64| hms_machine::Duration::from_nanos(round(nanos));
-                found.push(format!(
-                    "{caller} gives up after {timeout}, but a response from {} takes {} even \
+        let mut check =
+            |caller: String, service: ServiceId, operation: usize, timeout: Duration, trip: f64| {
+                let needed = trip + responses[service.index()][operation];
+                if needed > timeout.as_nanos() as f64 {
+                    let time = |nanos: f64| Duration::from_nanos(round(nanos));
+                    found.push(format!(
+                        "{caller} gives up after {timeout}, but a response from {} takes {} even \
                      without load ({} for the network round trip): most attempts fail. Raise \
                      `timeout`",
-                    self.name(service, operation),
-                    time(needed),
-                    time(trip),
-                ));
-            }
-        };
+                        self.name(service, operation),
+                        time(needed),
+                        time(trip),
+                    ));
+                }
+            };
         for (index, load) in self.scenario.loads.iter().enumerate() {
             let ingress = NodeId::from_index(self.scenario.cluster.hosts.len() + index);
             let trip = self.round_trip(ingress, load.service);

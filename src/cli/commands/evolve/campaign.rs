@@ -11,7 +11,7 @@ use hms_study::trials::Step;
 use serde_json::json;
 
 use super::Arguments;
-use super::scenario::{finish, prepare, search, summary, table, warm_start, warn_of_budget};
+use super::scenario::{finish, prepare, search, summary, table, warm_start, warn_of_plan};
 use crate::failure::Failure;
 use crate::style::{Style, paint};
 use crate::{built_in, cost, interrupt, output};
@@ -30,7 +30,7 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     if let Some(folder) = &arguments.warm_start {
         warm_start(&mut problem, folder)?;
     }
-    warn_of_budget(&problem);
+    warn_of_plan(&problem);
     if arguments.dry_run {
         return dry_run(&plan, &problem, arguments);
     }

@@ -79,7 +79,7 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     if let Some(folder) = &arguments.warm_start {
         warm_start(&mut plan, folder)?;
     }
-    warn_of_budget(&plan);
+    warn_of_plan(&plan);
     if arguments.dry_run {
         return dry_run(&plan, arguments.json);
     }
@@ -89,8 +89,8 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     finish(arguments, &outcome, &summary(&outcome.answer), Some(&built_in::argument(file)))
 }
 
-pub(super) fn warn_of_budget(plan: &SearchPlan) {
-    if let Some(warning) = plan.budget_warning() {
+pub(super) fn warn_of_plan(plan: &SearchPlan) {
+    for warning in plan.start_warning().into_iter().chain(plan.budget_warning()) {
         output::hint(&format!("warning: {warning}"));
     }
 }

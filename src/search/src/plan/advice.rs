@@ -1,5 +1,6 @@
 //! What a user must know about a plan, and what to change if it gains nothing.
 
+use hms_inputs::plausibility;
 use hms_machine::protocol::Obstacle;
 use hms_scenario::model::Service;
 use hms_settings::{Key, System};
@@ -12,6 +13,8 @@ use crate::goals::figures::Figures;
 /// The share of asynchronous calls that may still be under way at the end of a run without any
 /// fault.
 const ASYNC_UNDER_WAY: f64 = 0.005;
+/// Time for slower starts, and for callers to learn that the replicas are ready.
+const START_MARGIN_SECONDS: f64 = 2.0;
 
 impl SearchPlan {
     /// Says so if the baseline stands for a real system, but also has HMS's own failure detector
@@ -25,6 +28,27 @@ impl SearchPlan {
              does not have. For {system} on Kubernetes, start from a stack file with extends = \
              [\"kubernetes\", \"{system}\"]."
         ))
+    }
+
+    /// Says so if the cluster is still starting when the measurement begins, since a search would
+    /// tune the settings for the errors of that start.
+    pub fn start_warning(&self) -> Option<String> {
+        self.scenarios().iter().find_map(|inputs| {
+            let scenario = inputs.scenario();
+            let (service, ready) = plausibility::last_to_start(scenario)?;
+            let warmup = scenario.run.warmup;
+            let enough = ready.as_secs_f64().ceil() + START_MARGIN_SECONDS;
+            (ready >= warmup).then(|| {
+                format!(
+                    "Errors from the start of the cluster count as if a fault had caused them: \
+                     {service} needs up to {:.1} s to be ready, and the measurement begins at \
+                     {} s. To tune for the faults alone, set run.running = true or run.warmup = \
+                     \"{enough}s\".",
+                    ready.as_secs_f64(),
+                    warmup.as_secs_f64()
+                )
+            })
+        })
     }
 
     /// What the search has assumed or left out, where the scenario could say better.

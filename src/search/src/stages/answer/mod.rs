@@ -46,6 +46,8 @@ pub struct SearchResult {
     pub has_passed_over_slos: bool,
     /// What a user must know about the baseline.
     pub baseline_note: Option<String>,
+    /// Says so if the baseline's errors include those of the cluster's start.
+    pub start_warning: Option<String>,
     /// What the search has assumed or left out.
     pub assumptions: Vec<String>,
     /// Whether the scenario has a closed load.
@@ -124,7 +126,7 @@ impl SearchResult {
     /// One sentence for each setback of the winner, and for each limit that it exceeds. They come
     /// before the headline.
     pub fn warnings(&self) -> Vec<String> {
-        self.confirmation.warnings()
+        self.start_warning.iter().cloned().chain(self.confirmation.warnings()).collect()
     }
 
     /// [`SearchResult::warnings`], and the worst finding of the stress test.

@@ -47,6 +47,9 @@ impl Run<'_> {
         left_out.retain(|gene, _| !winner.contains_key(gene));
         let scenario = plan.inputs().scenario();
         let is_automatic = plan.objectives().is_empty() && !scenario.slos.is_empty();
+        let is_clean_without_faults = confirmation.comparisons.iter().any(|comparison| {
+            comparison.condition == Condition::NoFaults && comparison.baseline.error_rate == 0.0
+        });
         self.effort.trials = self.effort.trials.max(self.trials.count());
         self.result = Some(SearchResult {
             scenario: if plan.scenarios().len() > 1 { plan.name() } else { scenario.name.clone() },
@@ -55,6 +58,7 @@ impl Run<'_> {
             has_slos: plan.scenarios().iter().any(|inputs| !inputs.scenario().slos.is_empty()),
             has_passed_over_slos: is_automatic && self.search.scoring.unit.slo_excess == 0.0,
             baseline_note: plan.baseline_note(),
+            start_warning: plan.start_warning().filter(|_| !is_clean_without_faults),
             assumptions: plan.assumptions(),
             next_steps,
             has_closed_load: scenario
