@@ -99,7 +99,9 @@ def main() -> None:
     numbers = range(arguments.first, arguments.first + arguments.count)
     generate = systems.generate_stateful if arguments.stateful else systems.generate
     for number in numbers:
-        study.write_system(number, generate(number))
+        system = generate(number)
+        systems.add_stalls(system, number)
+        study.write_system(number, system)
     names, stacks = [f"system-{number}" for number in numbers], ["off", *ISTIOS, "default", "full"]
     runs = pl.concat([study.run(stack, names, "screening") for stack in stacks], how="align")
     means = runs.group_by("scenario").agg(pl.col(stacks).mean())

@@ -248,6 +248,22 @@ def generate(number: int) -> System:
     return System(scenario, startup)
 
 
+def add_stalls(system: System, number: int) -> None:
+    """Gives every second system three stalls of 0.3 to 5 s, of one replica or of a whole service."""
+    rng = random.Random(f"stalls-{number}")
+    if rng.random() < 0.5:
+        return
+
+    scenario = system.scenario
+    target = {"service": rng.choice(scenario["service"])["name"]}
+    if rng.random() < 0.5:
+        target["replica"] = "random"
+    warmup = float(scenario["run"]["warmup"].removesuffix("s"))
+    starts = [time(warmup + 10 * turn + rng.uniform(1, 5)) for turn in range(3)]
+    length = time(log_uniform(rng, 0.3, 5))
+    scenario["fault"].append({"kind": "hang", "at": starts, "for": length, "target": target})
+
+
 def generate_stateful(number: int) -> System:
     """The same system, with a journal in its last service. Every second one also has a disk fault of 1 to 30 s."""
     system, rng = generate(number), random.Random(f"state-{number}")

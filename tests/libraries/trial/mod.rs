@@ -3,6 +3,8 @@
 mod committed;
 mod counter_cases;
 mod detection;
+mod laws;
+mod live_record;
 mod papers;
 mod real_systems;
 mod scaled;
