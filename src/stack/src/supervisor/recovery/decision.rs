@@ -293,7 +293,7 @@ impl<M> Turn<'_, '_, M> {
         let notice = self.situation.configuration.notice().min(NOTICE_MAX);
         // The requests of a process that was kept have had their time.
         if cause == Cause::Hang && self.keeps_hung() {
-            return Stop { drain: notice.saturating_sub(self.hang_wait()), grace };
+            return Stop { drain: notice, grace };
         }
 
         let at = self.after(notice);

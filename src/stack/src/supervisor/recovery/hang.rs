@@ -21,6 +21,14 @@ const ORDER_TIME: Duration = Duration::from_secs(1);
 /// A replica waits for the restart of another one for at most so many start-up times.
 const TURN_STARTS: u64 = 2;
 
+/// The part of a hung replica while its whole service hangs and others are restarted first.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Reserve {
+    /// Its turn comes by then, even if no other replica is back.
+    until: Instant,
+    is_kept: bool,
+}
+
 impl<M> Turn<'_, '_, M> {
     /// Whether a hung process is kept at all. A standby takes over without a start, but only when
     /// the primary has made way.
@@ -29,7 +37,7 @@ impl<M> Turn<'_, '_, M> {
     }
 
     /// For how long waiting is cheaper than a restart.
-    pub(super) fn hang_wait(&self) -> Duration {
+    fn hang_wait(&self) -> Duration {
         if !self.keeps_hung() {
             return Duration::ZERO;
         }
@@ -65,7 +73,8 @@ impl<M> Turn<'_, '_, M> {
 
         let decide_at = self.after(wait);
         let ask_at = is_replaced.then(|| self.after(ask_after));
-        self.replica.turn_at = decide_at.saturating_add(start.saturating_mul(TURN_STARTS));
+        let until = decide_at.saturating_add(start.saturating_mul(TURN_STARTS));
+        self.replica.reserve = Reserve { until, is_kept: false };
         self.replica.lifecycle.keep_hung(Some(decide_at), ask_at, self.cx);
     }
 
@@ -78,9 +87,17 @@ impl<M> Turn<'_, '_, M> {
 
     /// The wait for a hung process has ended.
     pub(super) fn decide_hang(&mut self) {
-        if self.cx.now < self.replica.turn_at && self.is_kept_in_reserve() {
+        if self.cx.now < self.replica.reserve.until && self.is_kept_in_reserve() {
+            self.replica.reserve.is_kept = true;
             return self.decide_after(RECHECK_INTERVAL);
         }
+
+        // It has taken the retries from the restarted replicas, which may be their last attempts.
+        if std::mem::take(&mut self.replica.reserve).is_kept {
+            let left = (self.situation.latest_deadline)(self.id).saturating_since(self.cx.now);
+            return self.decide_after((left / 2).min(self.supervisor.shutdown));
+        }
+
         self.replica.lifecycle.fail_attempt(self.cx);
         self.decide(&[Cause::Hang]);
     }

@@ -29,6 +29,7 @@ use super::probes::Probes;
 use super::starts::Starts;
 use super::triage::Triage;
 use crate::collections::VecMap;
+use hang::Reserve;
 pub(crate) use situation::Situation;
 use turn::Turn;
 
@@ -55,8 +56,7 @@ struct Replica {
     source: StateSource,
     /// Whether its process is the one with which the cluster was set up.
     is_first_process: bool,
-    /// While its whole service hangs, it is recovered by then even if no other replica is back.
-    turn_at: Instant,
+    reserve: Reserve,
     holds: Holds,
     /// Why the guard refused last, so that each reason is recorded once.
     refused: Option<Discriminant<Refusal>>,
@@ -278,7 +278,7 @@ impl Recovery {
                 probes,
                 source,
                 is_first_process,
-                turn_at: Instant::ZERO,
+                reserve: Reserve::default(),
                 holds: Holds { is_standby, ..Holds::default() },
                 refused: None,
             };
