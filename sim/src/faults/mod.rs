@@ -22,6 +22,7 @@ mod tests;
 
 use std::fmt;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{AgentId, Instant, NodeId, Ratio, ServiceId, Streams};
 use hms_scenario::model::{FaultKind, Scenario};
 
@@ -125,7 +126,7 @@ impl Schedule {
             targets::narrow_to_share(&mut draft.fault, placement, streams);
         }
         drafts.retain(|draft| draft.fault.victims != Victims::Agents(Vec::new()));
-        drafts.sort_by_key(Draft::order);
+        drafts.shared_sort_by_key(Draft::order);
         Schedule::of(drafts.into_iter().map(|draft| draft.fault).collect())
     }
 

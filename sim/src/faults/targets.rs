@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{AgentId, NodeId, Purpose, ServiceId, Streams};
 use hms_scenario::model::{Fault, FaultKind, FaultScope, Scenario, Target};
 
@@ -137,7 +138,7 @@ impl Stage<'_> {
                     .extend(spares.filter(|spare| {
                         hosts.contains(&self.placement.agents[spare.index()].node)
                     }));
-                agents.sort_unstable();
+                agents.shared_sort();
                 Some(agents)
             }
             Target::Load(_) | Target::Links { .. } => None,
@@ -182,7 +183,7 @@ pub(super) fn narrow_to_share(
     let nearest = |all: &[AgentId]| (share.get() * all.len() as f64).round() as usize;
     let count = if share.get() > 0.0 { nearest(&lasting).max(1) } else { 0 };
     *agents = lasting.iter().take(count).chain(&spares[..nearest(&spares)]).copied().collect();
-    agents.sort_unstable();
+    agents.shared_sort();
 }
 
 /// `count` of `0..items` in order, each set equally likely. Each item gets a random number and the
@@ -204,6 +205,6 @@ fn draw_distinct(
         lots.truncate(count);
     }
     let mut chosen: Vec<_> = lots.into_iter().map(|(_, item)| item).collect();
-    chosen.sort_unstable();
+    chosen.shared_sort();
     chosen
 }

@@ -3,6 +3,7 @@
 //! Sources: `rolling.go`, `recreate.go` and `stateful_set_control.go` in `pkg/controller`.
 //! Terminating pods count neither as available nor towards the surge, and nothing is rolled back.
 
+use hms_machine::sort::SharedSort;
 use hms_scenario::model::Strategy;
 
 /// The state of a pod.
@@ -42,12 +43,12 @@ pub(crate) fn step(strategy: Strategy, slots: &[Slot]) -> Step {
     let mut delete_old = those(|slot| slot.old != Status::Absent);
     let old = delete_old.len();
     let ready = those(|slot| slot.new == Status::Ready).len();
-    delete_old.sort_by_key(|at| (slots[*at].old, slots[*at].new == Status::Absent));
+    delete_old.shared_sort_by_key(|at| (slots[*at].old, slots[*at].new == Status::Absent));
     delete_old.truncate((old + ready + unavailable).saturating_sub(slots.len()));
 
     let mut create_new = those(|slot| slot.new == Status::Absent);
     let room = (create_new.len() + surge + delete_old.len()).saturating_sub(old);
-    create_new.sort_by_key(|at| (!delete_old.contains(at), slots[*at].old));
+    create_new.shared_sort_by_key(|at| (!delete_old.contains(at), slots[*at].old));
     create_new.truncate(room);
     let has_ended = |slot: &Slot| slot.old == Status::Absent && !slot.is_terminating;
     if strategy == Strategy::Recreate && !slots.iter().all(has_ended) {

@@ -7,6 +7,7 @@
 
 use std::sync::Arc;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Instant, Purpose, Streams};
 use hms_scenario::model::{Arrivals, Load};
 
@@ -94,7 +95,7 @@ impl ArrivalProcess {
             (_, None) => Source::Nothing,
         };
         herds.retain(|herd| herd.requests > 0);
-        herds.sort_by_key(|herd| herd.at);
+        herds.shared_sort_by_key(|herd| herd.at);
         ArrivalProcess {
             plan: Arc::new(Plan { source, surges: Surges::new(&surges), herds }),
             load: load_index as u64,

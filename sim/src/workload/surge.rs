@@ -1,5 +1,6 @@
 //! Surges: windows in which requests arrive at a multiple of their rate.
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, Instant};
 
 /// A window in which requests arrive at a multiple of their rate.
@@ -36,7 +37,7 @@ impl Surges {
         let mut bounds = vec![Instant::ZERO];
         bounds.extend(windows.iter().flat_map(|surge| [surge.start, surge.end]));
         bounds.retain(|bound| *bound < Instant::MAX);
-        bounds.sort_unstable();
+        bounds.shared_sort();
         bounds.dedup();
         let factor = |at: Instant| {
             let acting = windows.iter().filter(|surge| surge.start <= at && at < surge.end);

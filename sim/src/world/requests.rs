@@ -6,6 +6,7 @@
 //! the queue was full after all (refused, after no time) and when its agent has died over it
 //! (reset). The node is not asked about pings and probes, nor about requests to external services.
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{
     AgentId, Bytes, CallOutcome, Duration, Input, Instant, Machine, NodeId, Reason, RequestId,
 };
@@ -368,7 +369,8 @@ impl<M: Machine> World<M> {
         kernel: &mut Kernel,
     ) -> Vec<EndedRequest> {
         // The node takes the oldest of the remaining requests to be those that had a worker.
-        accepted.sort_by_key(|key| self.jobs.get(*key).is_none_or(|job| job.released.is_none()));
+        accepted
+            .shared_sort_by_key(|key| self.jobs.get(*key).is_none_or(|job| job.released.is_none()));
         let mut ended = Vec::new();
         for key in accepted {
             let Some(job) = self.jobs.remove(key) else { continue };

@@ -7,6 +7,7 @@ use hms_lab::run::{applied_p99, changes_per_hour};
 use hms_machine::Duration;
 use hms_machine::change::ChangeStep;
 use hms_machine::format::{self, clock};
+use hms_machine::sort::SharedSort;
 use hms_scenario::model::Scenario;
 use hms_trial::checkers::changes::{Change, Changes};
 use hms_trial::{Outcome, Unit};
@@ -47,7 +48,7 @@ pub(super) fn write(text: &mut String, scenario: &Scenario, outcome: &Outcome, v
 /// Writes how the releases under a real system have ended, the unfinished ones first.
 fn write_releases(text: &mut String, scenario: &Scenario, outcome: &Outcome, listed: usize) {
     let mut updates = outcome.recorder.updates.clone();
-    updates.sort_by_key(|update| update.ended.is_some());
+    updates.shared_sort_by_key(|update| update.ended.is_some());
     for update in updates.iter().take(listed) {
         let result = match update.ended {
             Some(at) => format!("replaced all pods in {}", format::duration(at - update.began)),

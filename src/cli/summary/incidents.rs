@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, Table};
 use hms_machine::format::{self, clock};
+use hms_machine::sort::SharedSort;
 use hms_machine::{Cause, Duration};
 use hms_trial::{DetectionKind, Incident, Outcome, Recovery, Restoration};
 
@@ -32,9 +33,9 @@ pub(super) fn write(text: &mut String, outcome: &Outcome, view: View) {
     table.load_style(NOTHING);
     let right_aligned: &[usize] = match view {
         View::Brief => {
-            shown.sort_by_key(|incident| Reverse(incident.restoration.time));
+            shown.shared_sort_by_key(|incident| Reverse(incident.restoration.time));
             shown.truncate(ROWS_BRIEF);
-            shown.sort_by_key(|incident| incident.start);
+            shown.shared_sort_by_key(|incident| incident.start);
             table.set_header([
                 "at",
                 "fault",

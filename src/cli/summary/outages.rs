@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, Table};
 use hms_machine::format::{self, clock, grouped};
+use hms_machine::sort::SharedSort;
 use hms_trial::{CauseKind, Outage, OutageCause, Outcome};
 
 use super::{View, clipped};
@@ -21,11 +22,11 @@ pub(super) fn write(text: &mut String, outcome: &Outcome, view: View) {
     }
     let mut shown: Vec<&Outage> = outcome.outages.iter().collect();
     // An outage that never ended comes first, however late it began.
-    shown.sort_by_key(|outage| (outage.end.is_some(), std::cmp::Reverse(outage.length)));
+    shown.shared_sort_by_key(|outage| (outage.end.is_some(), std::cmp::Reverse(outage.length)));
     let (rows, cause_width) =
         if view == View::Brief { (ROWS_BRIEF, 42) } else { (ROWS_DETAILS, 72) };
     shown.truncate(rows);
-    shown.sort_by_key(|outage| outage.start);
+    shown.shared_sort_by_key(|outage| outage.start);
     let mut table = Table::new();
     table.load_style(NOTHING).set_header([
         "at",

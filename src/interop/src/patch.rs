@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::ops::Range;
 
+use hms_machine::sort::SharedSort;
+
 use similar::{Algorithm, DiffOp, DiffTag, capture_diff_slices, group_diff_ops};
 
 use crate::source::Source;
@@ -48,7 +50,7 @@ pub struct Edit {
 /// The text after edits. Insertions at one offset keep their order. Bytes that several edits cover
 /// are removed once.
 pub fn apply(text: &str, mut edits: Vec<Edit>) -> String {
-    edits.sort_by_key(|edit| (edit.range.start, edit.range.end));
+    edits.shared_sort_by_key(|edit| (edit.range.start, edit.range.end));
     let mut edited = String::with_capacity(text.len());
     let mut copied = 0;
     for edit in edits {

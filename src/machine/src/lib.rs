@@ -21,6 +21,7 @@ pub mod protocol;
 mod random;
 mod reason;
 mod record;
+pub mod sort;
 mod stack_fault;
 pub mod statistics;
 pub mod system;

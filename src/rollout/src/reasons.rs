@@ -3,6 +3,7 @@
 use std::fmt;
 
 use hms_machine::format::{decimals_for, rounded};
+use hms_machine::sort::SharedSort;
 use libm::log;
 
 use crate::aspect::Aspect;
@@ -82,7 +83,7 @@ pub(crate) fn explain(
     let failures = Reason::Failures { baseline: shares.0, canary: shares.1 };
     let tolerated = log(1.0 + settings.tolerance);
     let mut aspects = ASPECTS.map(|aspect| (of_aspect(evidence, aspect), aspect));
-    aspects.sort_by(|one, other| other.0.total_cmp(&one.0));
+    aspects.shared_sort_by(|one, other| other.0.total_cmp(&one.0));
     let strong = aspects.iter().enumerate().filter(|(place, (ln, _))| *place == 0 || *ln >= needed);
     let mut reasons = Vec::new();
     for (_, (_, aspect)) in strong {

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::ops::Range;
 
+use hms_machine::sort::SharedSort;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
@@ -92,7 +93,8 @@ impl<'a> Report<'a> {
 
     /// The problems, in the order of the text.
     pub(crate) fn finish(mut self) -> Vec<Problem> {
-        self.problems.sort_by_key(|problem| problem.span.as_ref().map_or(0, |span| span.start));
+        self.problems
+            .shared_sort_by_key(|problem| problem.span.as_ref().map_or(0, |span| span.start));
         self.problems
     }
 

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{CallSource, ServiceId};
 
 use crate::tunables::{Tunable, Value, Visitor, hours, secs, us};
@@ -425,7 +426,7 @@ impl Overrides {
         let mut tables: Vec<&Override> =
             self.tables.iter().filter(|table| table.scope.includes(call)).collect();
         // The sort is stable, so the later of two equally specific tables stays the later.
-        tables.sort_by_key(|table| table.scope.keys().len());
+        tables.shared_sort_by_key(|table| table.scope.keys().len());
         tables
     }
 

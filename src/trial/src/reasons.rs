@@ -1,6 +1,7 @@
 //! Why requests and calls failed, at which service, and how time was spent: the counts of the
 //! simulator and of the trace as rows.
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{BreakerState, Component, Duration, Instant, Reason, Record, ServiceId};
 use hms_scenario::model::Scenario;
 use hms_sim::services::placement::Placement;
@@ -113,7 +114,9 @@ pub(crate) fn rows(scenario: &Scenario, places: &Placement, recorder: &Recorder)
     }
     rows.extend(reported(scenario, places, recorder));
     rows.retain(|row| row.count > 0);
-    rows.sort_by_key(|row| (row.subject, row.service, std::cmp::Reverse(row.count), row.load));
+    rows.shared_sort_by_key(|row| {
+        (row.subject, row.service, std::cmp::Reverse(row.count), row.load)
+    });
     rows
 }
 

@@ -17,6 +17,7 @@ mod kinds;
 pub mod ranges;
 mod targets;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, Instant, Purpose, Ratio, Streams};
 use hms_scenario::model::{FaultKind, Scenario, Swarm, SwarmKind};
 
@@ -86,7 +87,7 @@ pub(super) fn drafts(
 pub(super) fn active_kinds(swarm: &Swarm, ground: &Ground) -> Vec<SwarmKind> {
     let mut possible: Vec<_> =
         swarm.kinds.iter().copied().filter(|kind| ground.allows(*kind)).collect();
-    possible.sort_unstable();
+    possible.shared_sort();
     possible.dedup();
     let lot = |kind: &SwarmKind| ground.streams.draw(ACTIVE, kind.number(), 0).next_u64();
     let closest = possible.iter().copied().min_by_key(lot);

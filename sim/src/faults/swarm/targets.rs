@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Draw, NodeId, Purpose, ServiceId, Streams};
 use hms_scenario::model::{Arrivals, PartitionShape, Scenario, SwarmKind};
 
@@ -44,7 +45,7 @@ impl<'a> Ground<'a> {
         let hosts: Vec<_> = (0..cluster.hosts.len()).map(NodeId::from_index).collect();
         let mut domains: Vec<_> = racks.into_iter().chain(zones.iter().cloned()).collect();
         domains.retain(|domain| !domain.is_empty() && domain.len() < hosts.len());
-        domains.sort_unstable();
+        domains.shared_sort();
         domains.dedup();
         zones.retain(|zone| !zone.is_empty());
         let lots = |node: &NodeId| streams.draw(EXPENDABLE, u64::from(node.0), 0).next_u64();
@@ -274,8 +275,8 @@ fn minority(hosts: usize) -> usize {
 /// The `count` nodes with the lowest lots, in order of their ids.
 fn lowest(nodes: &[NodeId], count: usize, lot: impl Fn(&NodeId) -> u64) -> Vec<NodeId> {
     let mut lots: Vec<_> = nodes.iter().map(|node| (lot(node), *node)).collect();
-    lots.sort_unstable();
+    lots.shared_sort();
     let mut chosen: Vec<_> = lots.into_iter().take(count).map(|(_, node)| node).collect();
-    chosen.sort_unstable();
+    chosen.shared_sort();
     chosen
 }

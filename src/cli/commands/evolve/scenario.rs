@@ -11,6 +11,7 @@ use hms_lab::evolve::scenario::{self, Event, Outcome};
 use hms_lab::export::System;
 use hms_machine::Seed;
 use hms_machine::format::grouped;
+use hms_machine::sort::SharedSort;
 use hms_search::folder::StoredResult;
 use hms_search::{BEST, REPORT, Workers};
 use hms_search::{
@@ -343,7 +344,7 @@ fn dry_run(plan: &SearchPlan, as_json: bool) -> Result<(), Failure> {
         }));
     }
     let mut genes: Vec<&Gene> = plan.genes().iter().collect();
-    genes.sort_by_key(|gene| gene.place());
+    genes.shared_sort_by_key(|gene| gene.place());
     let mut text = format!("{}\n", size(plan));
     for of_place in genes.chunk_by(|gene, other| gene.place() == other.place()) {
         let _ = writeln!(text, "{}", paint(Style::Strong, &of_place[0].place()));

@@ -12,6 +12,7 @@ use hms_inputs::{Inputs, Paths};
 use hms_lab::cost::with_largest_preset;
 use hms_machine::Seed;
 use hms_machine::format::decimals_for;
+use hms_machine::sort::SharedSort;
 use hms_results::markdown::{code, plain};
 use hms_stack::Configuration;
 use hms_study::presets::scenarios::{Rule, ScenarioRanking, StackResult, TOLERANCE, read};
@@ -347,7 +348,7 @@ impl Matrix {
     fn overall(&self) -> String {
         let mut rows =
             Vec::from_iter((0..self.presets.len()).filter_map(|place| self.error_rates(place)));
-        rows.sort_by(|row, other| row.worst.total_cmp(&other.worst));
+        rows.shared_sort_by(|row, other| row.worst.total_cmp(&other.worst));
         let mut table = Table::new();
         table.load_style(NOTHING).set_header([
             "stack",

@@ -9,6 +9,8 @@
 //! Sums run in the order of the sorted values, so the order of the input does not matter, to the
 //! last bit.
 
+use hms_machine::sort::SharedSort;
+
 mod estimate;
 mod family;
 mod goodness;
@@ -118,7 +120,7 @@ pub fn fit(values: &[f64]) -> Result<FitReport, FitError> {
     let moments = estimate::Moments::of(&positive);
     let mut fits: Vec<Fit> =
         Family::ALL.iter().map(|family| fit_family(*family, &positive, &moments)).collect();
-    fits.sort_by(|one, other| one.aic.total_cmp(&other.aic));
+    fits.shared_sort_by(|one, other| one.aic.total_cmp(&other.aic));
     Ok(FitReport {
         count: values.len(),
         zero_fraction: (values.len() - positive.len()) as f64 / values.len() as f64,

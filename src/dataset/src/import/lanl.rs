@@ -11,6 +11,7 @@
 
 use std::collections::BTreeMap;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, Instant, Ratio};
 
 use crate::DatasetError;
@@ -94,7 +95,7 @@ pub(super) fn import(text: &str) -> Result<FaultTrace, DatasetError> {
         records.push(record);
         Ok(())
     })?;
-    records.sort_by_key(|record| record.started);
+    records.shared_sort_by_key(|record| record.started);
     let Some(start) = records.first().map(|record| record.started) else {
         return Err(DatasetError::Empty { expected: "records that name a node".to_owned() });
     };

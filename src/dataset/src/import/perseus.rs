@@ -10,6 +10,8 @@
 
 use std::collections::BTreeMap;
 
+use hms_machine::sort::SharedSort;
+
 use super::Source;
 use crate::DatasetError;
 use crate::rtt::Names;
@@ -87,7 +89,7 @@ fn read_labels(text: &str, name: &str) -> Result<Vec<String>, DatasetError> {
 /// Adds each drive's latency at one instant over the median latency of the others. Sorted once,
 /// whatever the number of drives.
 fn compare(mut latencies: Vec<(usize, f64)>, ratios: &mut [Vec<f64>]) {
-    latencies.sort_by(|(_, one), (_, other)| one.total_cmp(other));
+    latencies.shared_sort_by(|(_, one), (_, other)| one.total_cmp(other));
     let mut places: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
     for (place, (drive, _)) in latencies.iter().enumerate() {
         places.entry(*drive).or_default().push(place);

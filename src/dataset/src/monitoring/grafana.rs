@@ -6,6 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_machine::sort::SharedSort;
+
 use super::columns::{self, Column};
 use super::{Export, Sample, Series, quantity, timestamps};
 use crate::DatasetError;
@@ -127,7 +129,7 @@ fn merge_spellings(all: Vec<Series>) -> Vec<Series> {
         match merged.get_mut(position) {
             Some(first) if is_same_series(first) => {
                 first.samples.extend(series.samples);
-                first.samples.sort_by_key(|sample| sample.line);
+                first.samples.shared_sort_by_key(|sample| sample.line);
                 first.error = first.error.take().or(series.error);
             }
             _ => merged.push(series),

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use hms_machine::sort::SharedSort;
+
 use super::quantity::Measure;
 use super::{Sample, Series, export_error};
 use crate::DatasetError;
@@ -58,7 +60,7 @@ impl Parts {
         let mean = match (&self.sum, &self.count) {
             (Some(sum), Some(count)) => exact_mean(sum, count),
             _ if !self.buckets.is_empty() => {
-                self.buckets.sort_by(|one, other| one.0.total_cmp(&other.0));
+                self.buckets.shared_sort_by(|one, other| one.0.total_cmp(&other.0));
                 estimated_mean(&family, &self.buckets)
             }
             _ => return self.others.into_iter().chain(self.sum).chain(self.count).collect(),
@@ -134,7 +136,7 @@ fn estimated_mean(family: &Series, buckets: &[(f64, Series)]) -> Result<Option<f
 fn values_in_order(series: &Series) -> Result<Vec<f64>, DatasetError> {
     series.check()?;
     let mut samples = series.samples.clone();
-    samples.sort_by_key(|sample| sample.at);
+    samples.shared_sort_by_key(|sample| sample.at);
     Ok(samples.iter().map(|sample| sample.value).collect())
 }
 

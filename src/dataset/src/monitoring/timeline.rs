@@ -3,6 +3,8 @@
 //! All series of an export share one axis, so that several loads from one file keep their relation
 //! in time.
 
+use hms_machine::sort::SharedSort;
+
 use super::timestamps::{Clock, DAY, HOUR};
 use super::{Export, Sample, Series, export_error};
 use crate::DatasetError;
@@ -34,7 +36,7 @@ pub(super) struct Timeline {
 /// The samples in the order of time, each time once. A sample that only repeats another is dropped.
 pub(super) fn sort_samples(series: &Series, clock: Clock) -> Result<Vec<Sample>, DatasetError> {
     let mut sorted = series.samples.clone();
-    sorted.sort_by_key(|sample| sample.at);
+    sorted.shared_sort_by_key(|sample| sample.at);
     let repeated = |sample: &Sample| {
         let fix = match clock {
             Clock::Local => format!(

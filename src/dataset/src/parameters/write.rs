@@ -1,5 +1,6 @@
 //! A file of parameters as TOML that people read: one line per key, nested tables in line.
 
+use hms_machine::sort::SharedSort;
 use toml::{Table, Value};
 
 /// Keys that come first, in this order; all others follow by name.
@@ -58,6 +59,6 @@ fn lines(table: &Table, text: &mut String) {
 fn in_order(table: &Table) -> Vec<(&String, &Value)> {
     let place = |key: &str| FIRST.iter().position(|first| *first == key).unwrap_or(FIRST.len());
     let mut entries: Vec<(&String, &Value)> = table.iter().collect();
-    entries.sort_by_key(|(key, _)| (place(key), *key));
+    entries.shared_sort_by_key(|(key, _)| (place(key), *key));
     entries
 }

@@ -11,6 +11,7 @@
 
 use std::collections::BTreeMap;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Distribution, Draw, Duration, Instant, Purpose, Ratio, ShapeScale, Streams};
 
 use super::{Start, SynthesisOptions};
@@ -309,7 +310,7 @@ impl Synthesis<'_> {
     }
 
     fn into_trace(mut self, collection: &str, options: &SynthesisOptions) -> FaultTrace {
-        self.rows.sort_by_key(|row| (row.time, row.node, row.group));
+        self.rows.shared_sort_by_key(|row| (row.time, row.node, row.group));
         let mut in_order_of_time: BTreeMap<u32, u32> = BTreeMap::new();
         for row in &mut self.rows {
             let next = in_order_of_time.len() as u32;

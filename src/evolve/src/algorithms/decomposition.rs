@@ -9,6 +9,7 @@
 //! population.
 
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use serde::{Deserialize, Serialize};
 
 use super::outstanding::Outstanding;
@@ -91,7 +92,7 @@ impl<S: Reals> Decomposition<S> {
                     .sum::<f64>()
             };
             let mut order: Vec<u32> = (0..count as u32).collect();
-            order.sort_by(|&a, &b| apart(a).total_cmp(&apart(b)).then(a.cmp(&b)));
+            order.shared_sort_by(|&a, &b| apart(a).total_cmp(&apart(b)).then(a.cmp(&b)));
             order.truncate(neighbours.clamp(2, count));
             order
         };

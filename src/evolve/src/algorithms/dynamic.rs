@@ -13,6 +13,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use serde::{Deserialize, Serialize};
 
 use super::displacement::DisplacementSearch;
@@ -193,7 +194,7 @@ where
         let mut members: Vec<S::Genome> = population.genomes.to_vec();
         if population.scores.width() == 1 {
             let mut order: Vec<usize> = (0..size).collect();
-            order.sort_by(|&a, &b| {
+            order.shared_sort_by(|&a, &b| {
                 population.scores.objectives(a)[0]
                     .total_cmp(&population.scores.objectives(b)[0])
                     .then(a.cmp(&b))

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use hms_machine::sort::SharedSort;
 use serde::{Deserialize, Serialize};
 
 use super::{Algorithm, Asked, Origin, Population};
@@ -94,7 +95,7 @@ pub struct Guided<G> {
 /// The best few feasible members, and after them the best infeasible one that would lead: one more
 /// change may repair it. `rank` gives a member's loss, its violation and its changes.
 pub fn survivors<T>(mut members: Vec<T>, rank: impl Fn(&T) -> (f64, f64, &ChangeList)) -> Vec<T> {
-    members.sort_by(|one, other| {
+    members.shared_sort_by(|one, other| {
         let (one, other) = (rank(one), rank(other));
         (one.0 + one.1).total_cmp(&(other.0 + other.1)).then_with(|| one.2.cmp(other.2))
     });

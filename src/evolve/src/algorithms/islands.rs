@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use serde::{Deserialize, Serialize};
 
 use super::archive::Archive;
@@ -158,7 +159,7 @@ where
             population.front()
         };
         if population.scores.width() == 1 {
-            rows.sort_by(|&a, &b| {
+            rows.shared_sort_by(|&a, &b| {
                 let first =
                     population.scores.violation(a).total_cmp(&population.scores.violation(b));
                 first

@@ -3,6 +3,8 @@
 //!
 //! Fronts are rows of `width` objectives, one after the other. Sums run in the order of the rows.
 
+use hms_machine::sort::SharedSort;
+
 fn distance(a: &[f64], b: &[f64]) -> f64 {
     a.iter().zip(b).map(|(x, y)| (x - y) * (x - y)).sum::<f64>().sqrt()
 }
@@ -59,7 +61,7 @@ pub fn additive_epsilon(front: &[f64], samples: &[f64], width: usize) -> f64 {
 /// for an even front, and for fewer than two points.
 pub fn spacing(front: &[f64], width: usize) -> f64 {
     let mut points: Vec<&[f64]> = front.chunks_exact(width).collect();
-    points.sort_by(|a, b| a[0].total_cmp(&b[0]));
+    points.shared_sort_by(|a, b| a[0].total_cmp(&b[0]));
     if points.len() < 2 {
         return 0.0;
     }

@@ -4,6 +4,7 @@
 //! Jamieson and Talwalkar 2016. Results of earlier rounds count on, since all candidates share the
 //! seeds.
 
+use hms_machine::sort::SharedSort;
 use serde::{Deserialize, Serialize};
 
 use super::race::Cell;
@@ -56,7 +57,7 @@ impl Halving {
         let mean = |candidate: usize| {
             self.results[candidate].iter().sum::<f64>() / self.results[candidate].len() as f64
         };
-        self.alive.sort_by(|&a, &b| mean(a).total_cmp(&mean(b)).then(a.cmp(&b)));
+        self.alive.shared_sort_by(|&a, &b| mean(a).total_cmp(&mean(b)).then(a.cmp(&b)));
         self.alive.truncate(self.alive.len().div_ceil(self.factor).max(self.keep));
         self.seeds *= self.factor;
     }

@@ -4,6 +4,8 @@
 //! of ordinal optimization", Discrete Event Dynamic Systems 10 (2000): runs go where a wrong choice
 //! of the best is likeliest, in proportion to (deviation / distance to the best)².
 
+use hms_machine::sort::SharedSort;
+
 /// How `budget` further runs are divided among candidates with these means and deviations (smaller
 /// means are better), given how many each has had. Whole numbers that add up to `budget`.
 pub fn ocba(means: &[f64], deviations: &[f64], had: &[u64], budget: u64) -> Vec<u64> {
@@ -37,7 +39,7 @@ fn largest_remainders(wanted: &[f64], total: u64) -> Vec<u64> {
         wanted.iter().map(|w| total as f64 * if sum > 0.0 { w / sum } else { even }).collect();
     let mut given: Vec<u64> = exact.iter().map(|share| share.floor() as u64).collect();
     let mut order: Vec<usize> = (0..wanted.len()).collect();
-    order.sort_by(|&a, &b| {
+    order.shared_sort_by(|&a, &b| {
         (exact[b] - exact[b].floor()).total_cmp(&(exact[a] - exact[a].floor())).then(a.cmp(&b))
     });
     let missing = total.saturating_sub(given.iter().sum());

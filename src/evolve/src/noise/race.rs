@@ -10,6 +10,7 @@
 //! it is spent over the looks by a spending function (Lan and DeMets 1983, the Pocock type) and
 //! divided among the candidates.
 
+use hms_machine::sort::SharedSort;
 use serde::{Deserialize, Serialize};
 
 use crate::proof::paired::t_above;
@@ -147,7 +148,7 @@ impl Race {
         let mut open: Vec<usize> = (0..self.fates.len())
             .filter(|&candidate| self.fates[candidate] == Fate::Open)
             .collect();
-        open.sort_by(|&a, &b| self.mean(a).total_cmp(&self.mean(b)).then(a.cmp(&b)));
+        open.shared_sort_by(|&a, &b| self.mean(a).total_cmp(&self.mean(b)).then(a.cmp(&b)));
         open
     }
 

@@ -14,6 +14,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use hms_machine::sort::SharedSort;
 use ndarray::Array2;
 use serde::{Deserialize, Serialize};
 
@@ -283,7 +284,7 @@ impl Learned {
             }
         }
         gains.retain(|(gain, _, _)| *gain > 0.0);
-        gains.sort_by(|a, b| b.0.total_cmp(&a.0));
+        gains.shared_sort_by(|a, b| b.0.total_cmp(&a.0));
         let mut left = 1 << rng.below(CHANGES_MAX.ilog2() as usize + 1);
         for (_, gene, coordinate) in gains {
             // It may have gone with one before it.

@@ -4,6 +4,8 @@
 //! for any symmetric null. Wilcoxon's signed-rank test (Biometrics Bulletin 1, 1945) asks the same
 //! of ranks, which outliers cannot move. Both are two-sided.
 
+use hms_machine::sort::SharedSort;
+
 use super::{normal, student};
 use crate::random::Rng;
 
@@ -67,7 +69,7 @@ pub fn wilcoxon(differences: &[f64]) -> f64 {
     if count == 0 {
         return 1.0;
     }
-    kept.sort_by(|a, b| a.abs().total_cmp(&b.abs()));
+    kept.shared_sort_by(|a, b| a.abs().total_cmp(&b.abs()));
     let (mut positive, mut ties, mut place) = (0.0, 0.0, 0);
     while place < count {
         let end = place + kept[place..].partition_point(|d| d.abs() <= kept[place].abs());

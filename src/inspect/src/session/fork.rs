@@ -7,6 +7,7 @@ use hms_inputs::input_files::check_overrides;
 use hms_inputs::parameters::parameters;
 use hms_inputs::{InputError, Inputs, Texts};
 use hms_machine::Instant;
+use hms_machine::sort::SharedSort;
 use hms_scenario::model::{Deployment, Proxy, Scenario};
 use hms_sim::faults::{Schedule, ScheduledFault, Victims};
 use hms_sim::kernel::RunError;
@@ -252,7 +253,7 @@ fn reschedule(
         .iter()
         .filter(|fault| !schedule.faults.iter().any(|known| same(fault, known)))
         .collect();
-    fresh.sort_by_key(|fault| fault.start);
+    fresh.shared_sort_by_key(|fault| fault.start);
     for fault in &fresh {
         arrivals(fault)?;
         if fault.start <= now {

@@ -2,6 +2,8 @@
 
 use std::fmt::Write;
 
+use hms_machine::sort::SharedSort;
+
 /// A value of YAML or JSON.
 #[derive(Clone, Debug)]
 pub enum Data {
@@ -21,7 +23,7 @@ impl PartialEq for Data {
     fn eq(&self, other: &Data) -> bool {
         fn sorted(entries: &[(String, Data)]) -> Vec<&(String, Data)> {
             let mut entries: Vec<_> = entries.iter().collect();
-            entries.sort_by_key(|(key, _)| key);
+            entries.shared_sort_by_key(|(key, _)| key);
             entries
         }
         match (self, other) {

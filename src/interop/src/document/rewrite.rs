@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use hms_machine::sort::SharedSort;
+
 use super::data::{Layout, quoted};
 use super::parse::{after_colon, merged_maps, skip_properties};
 use super::{Content, Data, Document, Entry, Form, Id};
@@ -160,7 +162,7 @@ impl<'a> Writer<'a> {
                 is_merge,
             });
         }
-        members.sort_by_key(|member| member.span.start);
+        members.shared_sort_by_key(|member| member.span.start);
         let after = members.iter().rposition(|member| member.is_kept);
         let inherited = inherited.unwrap_or_default();
         let is_inherited = |entry: &Entry| {

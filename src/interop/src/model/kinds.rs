@@ -7,6 +7,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_machine::sort::SharedSort;
+
 use super::visits::Visit;
 use super::{Call, Mode, Target};
 
@@ -118,7 +120,7 @@ impl Sorted {
             by_shape.entry(shape).or_default().push(request);
         }
         let mut shapes: Vec<_> = by_shape.into_iter().collect();
-        shapes.sort_by_key(|(_, members)| Reverse(members.len()));
+        shapes.shared_sort_by_key(|(_, members)| Reverse(members.len()));
         let least = KIND_REQUESTS_MIN.max((KIND_SHARE_MIN * requests.len() as f64) as usize);
         let succeeds = |members: &[usize]| members.iter().any(|at| !self.visits[*at].has_failed);
         let frequent = shapes.iter().take_while(|(_, members)| members.len() >= least).count();
@@ -167,7 +169,7 @@ impl Sorted {
         let mut order: Vec<Target> = tallies.keys().copied().collect();
         let position =
             |target: &Target| tallies[target].positions / tallies[target].counts.len() as f64;
-        order.sort_by(|call, other| position(call).total_cmp(&position(other)));
+        order.shared_sort_by(|call, other| position(call).total_cmp(&position(other)));
         let mode = |tally: &Tally| {
             if 2 * tally.asynchronous > tally.counts.iter().sum() {
                 Mode::Async
@@ -267,7 +269,7 @@ impl Sorted {
             let mut present: Vec<(usize, Usage)> = usages
                 .filter_map(|(target, usage)| Some((*index_of.get(&target)?, usage)))
                 .collect();
-            present.sort_by_key(|(index, _)| *index);
+            present.shared_sort_by_key(|(index, _)| *index);
             for ((_, before), (index, usage)) in present.iter().zip(present.iter().skip(1)) {
                 let shares_group =
                     [before.first_group, before.last_group].contains(&usage.first_group);

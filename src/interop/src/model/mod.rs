@@ -41,6 +41,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::Duration;
 use hms_machine::protocol::{ErrorStatus, Protocol, Wire, operation_of};
+use hms_machine::sort::SharedSort;
 
 pub(crate) use self::concurrency::Concurrency;
 pub(crate) use self::evidence::Access;
@@ -353,7 +354,7 @@ fn loads(entries: &[Visit], targets: &[Target]) -> Vec<Load> {
             Figures::new(requests.iter().map(|(visit, _)| (visit.duration, visit.has_failed)));
         loads.push(Load { service, figures, mix });
     }
-    loads.sort_by_key(|load| std::cmp::Reverse(load.figures.requests));
+    loads.shared_sort_by_key(|load| std::cmp::Reverse(load.figures.requests));
     loads
 }
 

@@ -6,6 +6,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use hms_machine::sort::SharedSort;
+
 use super::Target;
 use super::kinds::{Kind, Sorted};
 
@@ -51,7 +53,7 @@ fn find(kind: &Kind, mut least: f64, sorted: &Sorted) -> Vec<Target> {
     }
     let mut callers: Vec<_> =
         callers.into_iter().filter(|(_, members)| members.len() < requests).collect();
-    callers.sort_by_key(|(_, members)| Reverse(members.len()));
+    callers.shared_sort_by_key(|(_, members)| Reverse(members.len()));
     let mut best = Vec::new();
     for skipped in 0..callers.len().min(SKIPPED_MAX + 1) {
         let mut is_routed = vec![false; requests];

@@ -1,5 +1,7 @@
 //! A kustomization: the files that it loads, and the patches that change what it renders.
 
+use hms_machine::sort::SharedSort;
+
 use super::changes::{self, Action, Change, yaml};
 use super::objects::{kind, name, objects, scalars_below};
 use crate::document::{Data, Document, Id, Node};
@@ -204,7 +206,7 @@ pub fn first_difference(wanted: &Source, again: &Source) -> Result<Option<String
     let mut left = objects(&again);
     let mut expected = objects(&wanted);
     // Long names first, so that `cart` does not take the place of `cart-v2`.
-    expected.sort_by_key(|object| std::cmp::Reverse(name(*object).len()));
+    expected.shared_sort_by_key(|object| std::cmp::Reverse(name(*object).len()));
     let missing = expected.into_iter().find(|object| {
         let is_same = |candidate: &Node<'_>| {
             name(*candidate).contains(name(*object)) && content(*candidate) == content(*object)

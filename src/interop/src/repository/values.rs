@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use hms_machine::sort::SharedSort;
+
 use super::changes::{self, Action, yaml};
 use super::objects::{Leaf, kind, leaves, name, objects};
 use crate::document::{Data, Document, Node};
@@ -96,7 +98,7 @@ impl<'a> Effective<'a> {
                 rated.push((shared + usize::from(is_named) + used, *value));
             }
         }
-        rated.sort_by_key(|(likeness, _)| std::cmp::Reverse(*likeness));
+        rated.shared_sort_by_key(|(likeness, _)| std::cmp::Reverse(*likeness));
         rated
     }
 

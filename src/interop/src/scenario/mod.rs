@@ -21,6 +21,7 @@ mod writes;
 use std::collections::BTreeSet;
 
 use hms_machine::Duration;
+use hms_machine::sort::SharedSort;
 use thiserror::Error;
 
 use self::join::Joined;
@@ -160,7 +161,7 @@ pub fn import(
     narrow::ranges(&mut plan, model, &options.usage, &settings.pools, &mut notes);
     let scenario = write(&plan, &mut notes);
     let stack = stack::write(settings, &joined, &mut notes);
-    notes.0.sort_by_key(|note| (note.kind, note.place.is_some()));
+    notes.0.shared_sort_by_key(|note| (note.kind, note.place.is_some()));
     Ok(Import { scenario, stack, notes: notes.0 })
 }
 

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::Duration;
 use hms_machine::protocol::{Protocol, Wire};
+use hms_machine::sort::SharedSort;
 use hms_settings::Field;
 
 use super::names::Names;
@@ -260,7 +261,7 @@ pub(super) fn assign_to_backends(
         unchanged.remove(&target.part);
     }
     targets.extend(unchanged.into_iter().map(|(part, calls)| Target::new(part, &calls)));
-    targets.sort_by(|target, other| target.part.cmp(&other.part));
+    targets.shared_sort_by(|target, other| target.part.cmp(&other.part));
     for target in targets.iter_mut().filter(|target| split.contains(target.calls[0].to.as_str())) {
         target.has_side_effect =
             if target.is_operation() { is_resend } else { |key| !is_resend(key) };

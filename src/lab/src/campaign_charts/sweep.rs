@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use hms_machine::format::counted;
+use hms_machine::sort::SharedSort;
 use hms_results::Columns;
 use hms_results::plots::{CURVE_COLORS, Chart, ChartCurve, HeatMap};
 use hms_search::Objective;
@@ -104,7 +105,7 @@ fn charts_of(objective: &Objective, means: &[Mean], layout: &Layout) -> Vec<Swee
         ..Chart::default()
     };
     let mut factors = Vec::from_iter(&layout.factors);
-    factors.sort_by_key(|factor| factor.numbers.is_none());
+    factors.shared_sort_by_key(|factor| factor.numbers.is_none());
     match &factors[..] {
         [across, up, others @ ..] if up.numbers.is_some() => {
             heat_maps(means, across, up, others, &blank)
@@ -126,7 +127,7 @@ fn groups(means: &[Mean], factors: &[&Factor]) -> Vec<(String, Vec<Mean>)> {
         by_labels.entry(labels.collect()).or_default().push(*mean);
     }
     let mut groups = Vec::from_iter(by_labels.into_values());
-    groups.sort_by_key(|group| group[0].configuration);
+    groups.shared_sort_by_key(|group| group[0].configuration);
     groups
         .into_iter()
         .map(|group| (titles::of_values(factors, group[0].configuration), group))
@@ -146,7 +147,7 @@ impl Levels {
             Vec::from_iter(groups(means, &[factor]).into_iter().map(|(_, group)| group));
         if let Some((numbers, _)) = &factor.numbers {
             let number = |group: &[Mean]| numbers[group[0].configuration];
-            groups.sort_by(|first, second| number(first).total_cmp(&number(second)));
+            groups.shared_sort_by(|first, second| number(first).total_cmp(&number(second)));
         }
         let mut levels = Levels { labels: Vec::new(), positions: vec![0; means.len()] };
         for (position, group) in groups.iter().enumerate() {
@@ -171,7 +172,7 @@ fn curves(means: &[Mean], across: &Factor, others: &[&Factor], blank: &Chart) ->
         let mut curves = Vec::new();
         let mut points = Vec::new();
         for (place, (name, group)) in together.iter_mut().enumerate() {
-            group.sort_by_key(|mean| levels.positions[mean.configuration]);
+            group.shared_sort_by_key(|mean| levels.positions[mean.configuration]);
             let x = |configuration: usize| match numbers {
                 Some(numbers) => numbers[configuration],
                 None => {

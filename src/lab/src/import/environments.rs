@@ -16,6 +16,7 @@ use std::path::Path;
 use hms_interop::repository::outline::Outline;
 use hms_interop::settings::System;
 use hms_interop::settings::names::same;
+use hms_machine::sort::SharedSort;
 
 use super::layout::{self, folder_of};
 use super::parts::Part;
@@ -37,7 +38,7 @@ pub(super) fn find(parts: &[Part]) -> Vec<Set> {
     let units = Vec::from_iter(sets.into_iter().map(|set| sorter.unit(set)));
     let mut found: Vec<Set> = Vec::new();
     let mut starts = Vec::from_iter(&units);
-    starts.sort_by_key(|unit| !has_services(&unit.set));
+    starts.shared_sort_by_key(|unit| !has_services(&unit.set));
     for start in starts {
         if !found.iter().any(|known| known.is_superset(&start.set)) {
             found.push(sorter.environment_around(start, &units));

@@ -24,6 +24,7 @@ use hms_interop::error::BadInput;
 use hms_interop::scenario::{self, BadOption, Import};
 use hms_interop::source::Source;
 use hms_interop::{model, settings, usage};
+use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, Seed};
 use hms_trial::Detail;
 use serde_json::{Value, json};
@@ -245,7 +246,7 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
     for place in notes.iter_mut().filter_map(|note| note.place.as_mut()) {
         *place = origins.of(place);
     }
-    notes.sort_by_key(|note| note.kind);
+    notes.shared_sort_by_key(|note| note.kind);
     let settings_files = selection.paths();
     Ok(Outcome { scenario: options.out.clone(), stack, lock, inputs, settings_files, notes, check })
 }

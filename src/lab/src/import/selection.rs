@@ -14,6 +14,7 @@ use hms_interop::repository::origins::Origins;
 use hms_interop::repository::outline::{Outline, may_matter};
 use hms_interop::settings::{self, System};
 use hms_interop::source::Source;
+use hms_machine::sort::SharedSort;
 
 use super::files::{Found, bad, read_source};
 use super::layout;
@@ -67,7 +68,7 @@ impl Selection {
         }
         let (mut broken, parts): (Vec<Part>, Vec<Part>) =
             selection.parts.into_iter().partition(|part| part.error.is_some());
-        broken.sort_by_key(|part| part.environment() != Some("prod"));
+        broken.shared_sort_by_key(|part| part.environment() != Some("prod"));
         let mut fatal =
             broken.iter().filter(|part| part.at.is_named() || !parts.iter().any(has_substance));
         if let Some(error) = fatal.find_map(|part| part.error.clone()) {

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hms_inputs::Inputs;
+use hms_machine::sort::SharedSort;
 use hms_study::outcomes::{
     Examination, Fault, Figure, Grid, Reach, Side, Size, Suspicion, Table, Test, ranked,
 };
@@ -317,7 +318,7 @@ impl<'g, 'a> Judgement<'g, 'a> {
             ranked(findings, |finding| finding.after.unwrap_or_default() - finding.before);
         let sites = &self.examination.grid.sites;
         let services = &self.subject.model.scenario().services;
-        findings.sort_by_key(|finding| {
+        findings.shared_sort_by_key(|finding| {
             let site = &sites[finding.cell];
             let is_external = services
                 .iter()

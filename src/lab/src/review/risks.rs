@@ -7,6 +7,7 @@ use std::path::Path;
 use hms_inputs::Inputs;
 use hms_interop::repository::origins::Origins;
 use hms_interop::source::Place;
+use hms_machine::sort::SharedSort;
 use hms_study::outcomes::{Fault, Figure, Grid, Severity, Side, Suspicion, ranked};
 use hms_study::remedies::{Remedy, has_fixed_replicas, usual};
 use hms_trial::settings::Scope;
@@ -112,7 +113,7 @@ impl Map<'_, '_> {
             }
         }
         let mut findings = ranked(findings, |finding| finding.before);
-        findings.sort_by_key(|finding| {
+        findings.shared_sort_by_key(|finding| {
             (self.grid.sites[finding.cell].fault != Fault::None, finding.harm)
         });
         Ok(findings)

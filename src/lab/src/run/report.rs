@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use hms_inputs::Inputs;
 use hms_machine::Instant;
+use hms_machine::sort::SharedSort;
 use hms_results::reasons::{self, NamedReason};
 use hms_scenario::model::{Flaw, Scenario};
 use hms_trial::checkers::changes::Changes;
@@ -92,7 +93,7 @@ pub fn most_frequent_first(rows: &[NamedReason]) -> Vec<&NamedReason> {
         .iter()
         .filter(|row| matches!(row.subject, Subject::Failed | Subject::Fallback))
         .collect();
-    failures.sort_by_key(|row| std::cmp::Reverse(row.count));
+    failures.shared_sort_by_key(|row| std::cmp::Reverse(row.count));
     failures
 }
 

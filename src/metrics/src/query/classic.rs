@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use hms_machine::sort::SharedSort;
+
 use super::error::Wrong;
 use super::value::{Row, Value};
 use crate::Labels;
@@ -22,7 +24,7 @@ pub(super) fn quantiles(q: f64, rows: Vec<Row>, at: usize) -> Result<Vec<Row>, W
             .push((limit, row.values));
     }
     let quantile = |(labels, mut buckets): (Labels, Vec<(f64, Vec<Value>)>)| {
-        buckets.sort_by(|one, other| one.0.total_cmp(&other.0));
+        buckets.shared_sort_by(|one, other| one.0.total_cmp(&other.0));
         let times = buckets.first().map_or(0, |(_, values)| values.len());
         let at_time = |time: usize| {
             let counts = cumulative(

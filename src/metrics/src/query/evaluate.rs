@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, Instant};
 
 use super::classic;
@@ -260,12 +261,12 @@ fn ranking(
             .filter_map(|(place, row)| Some((place, row.values[time].number()?)))
             .collect();
         // Of equal values, the first in the order of labels stay.
-        places.sort_by(|one, other| order(one.1, other.1).then(one.0.cmp(&other.0)));
+        places.shared_sort_by(|one, other| order(one.1, other.1).then(one.0.cmp(&other.0)));
         places.iter().skip(count).for_each(|(place, _)| rows[*place].values[time] = Value::Nothing);
     }
     let last = |row: &Row| row.values.iter().rev().find_map(Value::number);
     rows.retain(|row| last(row).is_some());
-    rows.sort_by(|one, other| match (last(one), last(other)) {
+    rows.shared_sort_by(|one, other| match (last(one), last(other)) {
         (Some(one), Some(other)) => order(one, other),
         _ => Ordering::Equal,
     });

@@ -4,6 +4,7 @@
 //! law. If one bucket has five times the count of each neighbour, the estimate gives its durations
 //! one length, narrowed down by `_sum`; varying lengths cause more false elections.
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Distribution, DistributionError, Weighted};
 
 /// The tail begins where at most so many values lie: enough to see its slope, and few enough to be
@@ -68,7 +69,7 @@ impl Histogram {
     /// # Errors
     /// [`HistogramError`].
     pub fn new(mut counts: Vec<(f64, f64)>) -> Result<Self, HistogramError> {
-        counts.sort_by(|one, other| one.0.total_cmp(&other.0));
+        counts.shared_sort_by(|one, other| one.0.total_cmp(&other.0));
         let makes_sense = |limit: f64, count: f64| limit > 0.0 && count >= 0.0 && count.is_finite();
         if let Some(&(limit, count)) =
             counts.iter().find(|(limit, count)| !makes_sense(*limit, *count))

@@ -11,6 +11,7 @@ mod patience;
 mod stalls;
 pub mod systems;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, Seed};
 
 use crate::failover::{ElectionTimer, Failover, Site, fail_over_with};
@@ -125,7 +126,7 @@ pub fn judge_with(
     // A pair lasts twice as long, and there are half as many.
     draws.iter_mut().flat_map(|draw| &mut draw.item).for_each(|seconds| *seconds /= 2.0);
     let false_elections_in_pairs = group.stalls.false_elections(&draws, followers).value / 2.0;
-    crashes.sort_by_key(|crash| crash.outage);
+    crashes.shared_sort_by_key(|crash| crash.outage);
     let total: f64 = crashes.iter().map(|crash| crash.outage.as_secs_f64()).sum();
     Ok(Some(Assessment {
         settings: settings.clone(),

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use hms_machine::NodeId;
+use hms_machine::sort::SharedSort;
 
 use super::Store;
 use super::request::{Edit, Item, LeaseId};
@@ -51,6 +52,6 @@ fn listed<'a>(store: &'a Store, prefix: &str) -> Vec<(NodeId, &'a Item)> {
         .range(prefix)
         .filter_map(|(key, item)| Some((NodeId(key[prefix.len()..].parse().ok()?), item)))
         .collect();
-    listed.sort_by_key(|(node, _)| *node);
+    listed.shared_sort_by_key(|(node, _)| *node);
     listed
 }

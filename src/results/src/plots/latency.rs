@@ -2,6 +2,7 @@
 //! tail shows.
 
 use hms_machine::format::{in_latency_unit, typeset};
+use hms_machine::sort::SharedSort;
 
 use super::axes::{Panel, Scale, log_ticks, seconds_label};
 use super::canvas::{Canvas, Color, Point};
@@ -97,7 +98,7 @@ fn curves(run: &Run) -> Vec<Drawn> {
             if buckets.is_empty() {
                 continue;
             }
-            buckets.sort_by(|one, other| one.0.total_cmp(&other.0));
+            buckets.shared_sort_by(|one, other| one.0.total_cmp(&other.0));
             let which = if succeeded { "succeeded" } else { "all requests, including failed ones" };
             // One load alone can have a colour for each of its curves.
             let color = if single && !succeeded { FAILED } else { color };

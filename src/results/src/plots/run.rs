@@ -2,6 +2,7 @@
 
 use hms_inputs::Inputs;
 use hms_machine::format::{counted, percent};
+use hms_machine::sort::SharedSort;
 use hms_trial::{Outcome, fault_label};
 use polars::prelude::DataFrame;
 
@@ -103,7 +104,7 @@ impl Run {
     ) -> Result<Run, ResultsError> {
         let runs = table(Table::Runs)?;
         let mut faults = faults(&table(Table::Incidents)?);
-        faults.sort_by(|one, other| one.start.total_cmp(&other.start));
+        faults.shared_sort_by(|one, other| one.start.total_cmp(&other.start));
         Ok(Run {
             scenario: texts(&runs, "scenario").pop().unwrap_or_default(),
             seed: runs

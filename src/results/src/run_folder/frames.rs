@@ -1,6 +1,7 @@
 //! Converts rows of a run to polars frames, column by column, according to the schema.
 
 use hms_inputs::Inputs;
+use hms_machine::sort::SharedSort;
 use hms_machine::{
     BreakerState, CallOutcome, Cause, Component, Duration, Exit, Instant, Level, Record, Severity,
     StateSource, Whole,
@@ -185,7 +186,7 @@ fn loads(run_id: &str, inputs: &Inputs, records: &[LoadRecord]) -> DataFrame {
 fn latencies(run_id: &str, inputs: &Inputs, records: &[LoadRecord]) -> DataFrame {
     let mut loads: Vec<_> =
         inputs.scenario().loads.iter().map(|load| load.name.as_str()).zip(records).collect();
-    loads.sort_by_key(|(name, _)| *name);
+    loads.shared_sort_by_key(|(name, _)| *name);
     let mut rows: Vec<(&str, &str, f64, u64)> = Vec::new();
     for (name, record) in loads {
         for (requests, histogram) in [("answered", &record.succeeded), ("ended", &record.ended)] {

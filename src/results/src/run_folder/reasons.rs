@@ -1,5 +1,6 @@
 //! Rows of the table of reasons, with names in place of ids.
 
+use hms_machine::sort::SharedSort;
 use hms_scenario::model::Scenario;
 use hms_trial::{Outcome, Subject};
 
@@ -40,7 +41,7 @@ pub fn reasons_of(scenario: &Scenario, outcome: &Outcome) -> Vec<NamedReason> {
         seconds: row.time.map(hms_machine::Duration::as_secs_f64),
     });
     let mut rows: Vec<NamedReason> = named.collect();
-    rows.sort_by(|one, other| key(one).cmp(&key(other)));
+    rows.shared_sort_by(|one, other| key(one).cmp(&key(other)));
     rows
 }
 

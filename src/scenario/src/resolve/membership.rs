@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Instant, Membership, NodeId};
 
 use super::Resolver;
@@ -62,7 +63,7 @@ impl Resolver<'_> {
                 );
             }
         }
-        changes.sort_by_key(|(change, _)| change.at);
+        changes.shared_sort_by_key(|(change, _)| change.at);
         if let Some((place, problem)) = first_mistake(&changes, self.map.nodes) {
             self.blame(place, problem);
         }

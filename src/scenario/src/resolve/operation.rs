@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use hms_machine::ServiceId;
 use hms_machine::protocol::method_and_path;
+use hms_machine::sort::SharedSort;
 
 use super::{Resolver, some_of};
 use crate::file::{self, FanOut, RandomValue};
@@ -316,7 +317,7 @@ impl Resolver<'_> {
             );
         }
         parts.retain(|part| part.share > 0.0);
-        parts.sort_by_key(|part| part.operation);
+        parts.shared_sort_by_key(|part| part.operation);
         parts.into_iter().map(|part| MixPart { share: part.share / total, ..part }).collect()
     }
 }

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use hms_machine::sort::SharedSort;
 use hms_study::statistics::paired::wilcoxon;
 use hms_study::statistics::{CONFIDENCE, Friedman, holm};
 use serde::Serialize;
@@ -83,7 +84,7 @@ impl Ranking {
                 p: None,
             });
         }
-        algorithms.sort_by(|first, second| first.mean_rank.total_cmp(&second.mean_rank));
+        algorithms.shared_sort_by(|first, second| first.mean_rank.total_cmp(&second.mean_rank));
         let p_values = holm(&test_pairs(&algorithms));
         for (ranked, p) in algorithms[1..].iter_mut().zip(p_values) {
             ranked.p = Some(p);

@@ -4,6 +4,7 @@
 use std::ops::Range as Bytes;
 
 use hms_evolve::noise::objective::Aggregate;
+use hms_machine::sort::SharedSort;
 use hms_scenario::Problem;
 use hms_study::objectives::place;
 use hms_trial::{DEFINITIONS, Unit};
@@ -199,7 +200,7 @@ impl Reader<'_> {
                 parts.push((name.span().start, (objective, value)));
             }
         }
-        parts.sort_by_key(|(start, _)| *start);
+        parts.shared_sort_by_key(|(start, _)| *start);
         let parts: Vec<(usize, f64)> = parts.into_iter().map(|(_, part)| part).collect();
         (!file.cost.is_empty()).then(|| Target {
             name: COST.to_owned(),

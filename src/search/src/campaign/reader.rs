@@ -9,6 +9,7 @@ use std::ops::Range as Bytes;
 use hms_evolve::algorithms::{Migration, Topology};
 use hms_inputs::parameters::{number, parameters};
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_scenario::{Problem, parse_time};
 use hms_stack::overrides::SCENARIO_SETTINGS;
 use hms_stack::{Configuration, Tunable, Value};
@@ -60,7 +61,8 @@ impl Reader<'_> {
     }
 
     pub(super) fn finish(mut self) -> Result<(), Vec<Problem>> {
-        self.problems.sort_by_key(|problem| problem.span.as_ref().map_or(0, |span| span.start));
+        self.problems
+            .shared_sort_by_key(|problem| problem.span.as_ref().map_or(0, |span| span.start));
         if self.problems.is_empty() { Ok(()) } else { Err(self.problems) }
     }
 

@@ -30,6 +30,7 @@ use hms_evolve::genome::record::{
 use hms_inputs::effects::dependencies::{Dependence, dependence, switch_of};
 use hms_inputs::parameters::{number, parameters, with_values};
 use hms_machine::Duration;
+use hms_machine::sort::SharedSort;
 use hms_settings::Key;
 use hms_stack::{Configuration, Scale, Tunable, Value};
 
@@ -118,7 +119,7 @@ impl Genes {
                 Gene { name: tunable.name.to_owned(), unit: unit.to_owned(), domain, condition };
             chosen.push((depth, gene, place));
         }
-        chosen.sort_by_key(|(depth, _, _)| *depth);
+        chosen.shared_sort_by_key(|(depth, _, _)| *depth);
         let places = chosen.iter().map(|(_, _, place)| place.clone()).collect();
         let record = Record::new(chosen.into_iter().map(|(_, gene, _)| gene).collect())?;
         Ok(Genes { record, places, base })

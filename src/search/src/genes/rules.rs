@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use hms_inputs::parameters::number;
+use hms_machine::sort::SharedSort;
 use hms_settings::Key;
 use hms_stack::Value;
 use hms_study::outcomes::Reading;
@@ -113,7 +114,7 @@ impl Draft<'_> {
     fn choose(&mut self, name: &str, value_of: impl Fn(&Gene) -> Option<usize>) {
         let mut genes = Vec::from_iter(self.space.searched().iter().enumerate());
         genes.retain(|(_, gene)| gene.setting.name == name);
-        genes.sort_by_key(|(_, gene)| Reverse(gene.extent().len()));
+        genes.shared_sort_by_key(|(_, gene)| Reverse(gene.extent().len()));
         let mut changed = BTreeSet::new();
         for (position, gene) in genes {
             let Some(value) = value_of(gene).filter(|_| gene.extent().is_disjoint(&changed)) else {

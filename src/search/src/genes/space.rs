@@ -10,6 +10,7 @@ use std::sync::Arc;
 use hms_inputs::Inputs;
 use hms_inputs::parameters::{number, value_of};
 use hms_machine::protocol::operation_of;
+use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, ServiceId};
 use hms_scenario::model::{CallPolicy, Fixed, Operation, Scenario};
 use hms_settings::{Key, Level, Setting, System, Values};
@@ -623,7 +624,7 @@ impl Space {
         let value = wide.values[changes[&gene]];
         let mut parts =
             Vec::from_iter(self.genes.iter().enumerate().filter(|(_, part)| wide.covers(part)));
-        parts.sort_by_key(|(_, part)| Reverse(part.extent().len()));
+        parts.shared_sort_by_key(|(_, part)| Reverse(part.extent().len()));
         let child = |(at, part): (usize, &Gene)| {
             let mut child = changes.clone();
             child.remove(&gene);
@@ -648,7 +649,7 @@ impl Space {
 /// The overrides of some changes. One that lists its services comes first, the longest list before
 /// the others, so that a change of fewer places wins.
 pub(crate) fn overrides_of(mut changes: Vec<(&Gene, Value)>) -> Vec<Assignment> {
-    changes.sort_by_key(|(gene, _)| {
+    changes.shared_sort_by_key(|(gene, _)| {
         let lists_services = !gene.only_callees().is_empty() || !gene.group().is_empty();
         Reverse(lists_services.then_some(gene.extent().len()))
     });

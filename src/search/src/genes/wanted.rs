@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use hms_inputs::effects::dependencies::{dependence, idle};
 use hms_inputs::parameters::{number, parameters, value_of, with_values};
+use hms_machine::sort::SharedSort;
 use hms_scenario::Problem;
 use hms_settings::{Level, Setting};
 use hms_stack::{Configuration, Value};
@@ -122,7 +123,7 @@ impl Wanted<'_> {
         // A stored change is found again by its text.
         let mut texts = BTreeSet::from([gene.text(gene.baseline)]);
         values.retain(|value| texts.insert(gene.text(Some(*value))));
-        values.sort_by(|first, second| {
+        values.shared_sort_by(|first, second| {
             number(*first).unwrap_or(0.0).total_cmp(&number(*second).unwrap_or(0.0))
         });
         gene.values = values;

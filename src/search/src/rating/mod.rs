@@ -9,6 +9,7 @@ pub(crate) mod trials;
 use std::cmp::Ordering;
 
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_study::outcomes::Stopped;
 
 use self::scoring::Scoring;
@@ -135,6 +136,6 @@ pub(crate) fn rank(
     sample: Sample<'_>,
 ) -> Result<Vec<Rated>, Stopped> {
     let mut rated = rate(trials, scoring, candidates, sample)?;
-    rated.sort_by(Rated::order);
+    rated.shared_sort_by(Rated::order);
     Ok(rated)
 }

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use hms_evolve::run::Evaluation;
 use hms_inputs::Inputs;
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_study::outcomes::{Cases, Figure, Occasion, Paired, Reading, Size, Stopped, Table};
 use hms_study::trials::Measured;
 
@@ -189,7 +190,7 @@ impl<'a> Trials<'a> {
                 }
             }
         }
-        found.sort_by_key(|trial| trial.size);
+        found.shared_sort_by_key(|trial| trial.size);
         found
     }
 
@@ -341,7 +342,7 @@ impl<'a> Trials<'a> {
     /// Runs trials in one batch, and stores their results.
     fn run_pending(&mut self, mut pending: Vec<Pending<'_>>) -> Result<(), Stopped> {
         // The longest come first: the other threads would wait for a long trial that begins last.
-        pending.sort_by(|first, second| second.cost.total_cmp(&first.cost));
+        pending.shared_sort_by(|first, second| second.cost.total_cmp(&first.cost));
         let mut seeded = Vec::new();
         for run in &pending {
             seeded.extend(run.scenarios.iter().map(|inputs| inputs.with_seed(run.seed)));

@@ -5,6 +5,7 @@
 
 use hms_evolve::Rng;
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_study::outcomes::{Figure, Judged, Setback, Severity, Stopped};
 use hms_study::units::percent;
 use serde::{Deserialize, Serialize};
@@ -135,7 +136,7 @@ pub(crate) fn find_weaknesses(
         |service| candidate.keys().any(|gene| plan.space.genes[*gene].services.contains(&service));
     let mut sites: Vec<Site> = space.sites.clone();
     // Services that the candidate does not change are attacked last.
-    sites.sort_by_key(|site| !site.service().is_none_or(is_changed));
+    sites.shared_sort_by_key(|site| !site.service().is_none_or(is_changed));
     let rng = Rng::new(plan.seed.derive("evolve/attack", 0), stream);
     let mut exploration = Exploration::new(space, &sites, plan.method.attack_faults, rng);
     exploration.begin_with(counter_cases(space, &plan.space, candidate));
@@ -168,7 +169,7 @@ pub(crate) fn find_weaknesses(
         weaknesses.push(Weakness { faults: faults.clone(), excess: paired.excess(), is_harm });
     }
     weaknesses.retain(|weakness| weakness.excess > 0.0);
-    weaknesses.sort_by(|first, second| second.excess.total_cmp(&first.excess));
+    weaknesses.shared_sort_by(|first, second| second.excess.total_cmp(&first.excess));
     Ok((weaknesses, tried))
 }
 

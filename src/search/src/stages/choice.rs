@@ -2,6 +2,7 @@
 //! what each remaining one gives.
 
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_study::outcomes::Stopped;
 
 use super::evolve::Search;
@@ -130,7 +131,7 @@ pub(crate) fn cases_by(
     };
     let figures = before.iter().zip(&after).map(|(before, after)| figure(before, after));
     let mut cases = Vec::from_iter(figures.zip(seeds));
-    cases.sort_by(|(first, _), (second, _)| second.total_cmp(first));
+    cases.shared_sort_by(|(first, _), (second, _)| second.total_cmp(first));
     Ok(cases.into_iter().map(|(_, seed)| *seed).collect())
 }
 
@@ -233,7 +234,7 @@ fn simplify(
     };
     let mut promising: Vec<&Rated> =
         reduced.iter().filter(|simpler| keeps_score(simpler)).collect();
-    promising.sort_by(|first, second| first.order(second));
+    promising.shared_sort_by(|first, second| first.order(second));
     if trials.plan.method.removes_at_once && promising.len() > 1 {
         let mut needed = winner.changes.clone();
         needed.retain(|gene, _| promising.iter().all(|simpler| simpler.changes.contains_key(gene)));

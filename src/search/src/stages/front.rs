@@ -1,6 +1,7 @@
 //! The Pareto front of a search: the candidates that no other beats in every objective.
 
 use hms_evolve::scores::{Dominance, dominance};
+use hms_machine::sort::SharedSort;
 use hms_study::outcomes::{Setback, Stopped};
 use serde::{Deserialize, Serialize};
 
@@ -78,7 +79,7 @@ pub(crate) fn of_search(trials: &Trials<'_>, search: &Search<'_>) -> Vec<Changes
     let seeds = search.member_seeds();
     let mut tried: Vec<&Changes> = search.history.iter().map(|tried| &tried.changes).collect();
     tried.retain(|changes| trials.seeds_run(changes, seeds).len() == seeds.len());
-    tried.sort_by_key(|changes| changes.len());
+    tried.shared_sort_by_key(|changes| changes.len());
     let mut front: Vec<(&Changes, Vec<f64>)> = Vec::new();
     for changes in tried {
         let Ok(figures) = trials.mean(changes, (Condition::Scenario, seeds)) else { continue };
@@ -91,7 +92,7 @@ pub(crate) fn of_search(trials: &Trials<'_>, search: &Search<'_>) -> Vec<Changes
         }
     }
     front.retain(|(changes, _)| !changes.is_empty());
-    front.sort_by(|(_, first), (_, second)| first[0].total_cmp(&second[0]));
+    front.shared_sort_by(|(_, first), (_, second)| first[0].total_cmp(&second[0]));
     let count = front.len().min(POINTS_MAX);
     let mut thinned = Vec::new();
     for point in 0..count {

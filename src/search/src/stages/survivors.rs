@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_stack::Value;
 use hms_study::outcomes::Stopped;
 
@@ -118,7 +119,7 @@ fn entrants(
     // The constraints are on means over all cases, so the worst cases cannot judge them.
     let by_score = |first: &Rated, second: &Rated| second.score.total_cmp(&first.score);
     ahead.retain(|rival| rival.score > to_beat);
-    ahead.sort_by(by_score);
+    ahead.shared_sort_by(by_score);
     let with_best = |other: &Rated| combination(leader, &ahead[0].changes, &other.changes);
     let mut both = Vec::from_iter(ahead.iter().map(with_best));
     both.retain(|combined| {
@@ -130,7 +131,7 @@ fn entrants(
             .into_iter()
             .filter(|combined| combined.score > to_beat),
     );
-    ahead.sort_by(by_score);
+    ahead.shared_sort_by(by_score);
     let mut entrants = vec![leader.clone()];
     for rival in ahead.into_iter().take(FINALISTS - 1) {
         entrants.push(rival.changes);

@@ -9,6 +9,7 @@ use hms_evolve::Rng;
 use hms_inputs::plausibility::utilization;
 use hms_inputs::{InputError, Inputs, Texts};
 use hms_machine::format::compact;
+use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, ServiceId};
 use hms_scenario::model::Scenario;
 use hms_study::units::{percent, time_text};
@@ -199,7 +200,9 @@ impl FaultSpace {
             utilization,
             host_down,
         };
-        sites.sort_by(|first, second| space.pressure(*second).total_cmp(&space.pressure(*first)));
+        sites.shared_sort_by(|first, second| {
+            space.pressure(*second).total_cmp(&space.pressure(*first))
+        });
         space.sites = sites;
         space
     }

@@ -3,6 +3,7 @@
 
 use hms_evolve::Rng;
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_study::cache::Cache;
 use hms_study::outcomes::Table;
 use hms_study::trials::Step;
@@ -56,7 +57,7 @@ pub fn stress(
     let count = tried.len();
     let failed = tried.iter().filter(|(_, damage)| damage.is_none()).count();
     let severity = |damage: &Option<Damage>| damage.as_ref().map_or(0.0, Damage::severity);
-    tried.sort_by(|(_, first), (_, second)| severity(second).total_cmp(&severity(first)));
+    tried.shared_sort_by(|(_, first), (_, second)| severity(second).total_cmp(&severity(first)));
     let finds = collect_finds(&probe, &tried, &seeds, &fresh)?;
     let collapse = finds.iter().find(|find| find.effect == Effect::Collapse);
     let boundary =

@@ -22,6 +22,8 @@ mod workloads;
 
 use std::sync::LazyLock;
 
+use hms_machine::sort::SharedSort;
+
 use crate::{Field, Part, Setting};
 
 pub(crate) fn rows() -> impl Iterator<Item = &'static Setting> {
@@ -62,7 +64,7 @@ impl Part {
     pub fn fields(self) -> impl Iterator<Item = &'static Field> {
         static FIELDS: LazyLock<Vec<Field>> = LazyLock::new(|| {
             let mut fields: Vec<Field> = rows().flat_map(Setting::keyed_fields).collect();
-            fields.sort_by_key(|field| field.position);
+            fields.shared_sort_by_key(|field| field.position);
             fields
         });
         FIELDS.iter().filter(move |field| field.part == self)

@@ -20,6 +20,7 @@ mod voters;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Bytes, Directory, Duration, Membership, NodeId};
 use hms_raft::{Body, Settings};
 
@@ -164,7 +165,7 @@ impl CoordinationConfiguration {
             by_rack.push((*earlier, index, place));
             *earlier += 1;
         }
-        by_rack.sort_by_key(|(earlier, ..)| *earlier);
+        by_rack.shared_sort_by_key(|(earlier, ..)| *earlier);
         let mut taken: BTreeMap<u32, usize> = BTreeMap::new();
         let mut hosts = Vec::new();
         for (_, index, place) in by_rack {
@@ -173,7 +174,7 @@ impl CoordinationConfiguration {
             hosts.push(((*earlier, zone, place.region), NodeId::from_index(index)));
             *earlier += 1;
         }
-        hosts.sort_unstable();
+        hosts.shared_sort();
         let odd = hosts.len().saturating_sub(1) / 2 * 2 + 1;
         hosts.into_iter().take(odd.min(self.voters as usize)).map(|(_, node)| node).collect()
     }

@@ -15,6 +15,7 @@
 
 use std::collections::BTreeMap;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{AgentId, Bytes, Duration, NodeId, Purpose};
 
 use crate::tunables::{hours, mins, ms, parameters, secs};
@@ -146,7 +147,7 @@ pub fn replicas_beside(
     let zone = |node: NodeId| nodes.iter().find(|(known, _)| *known == node).map(|(_, zone)| *zone);
     let mut chosen = state_replicas(agent, nodes, count + 1);
     chosen.retain(|node| *node != home);
-    chosen.sort_by_key(|node| zone(*node) == Some(home_zone));
+    chosen.shared_sort_by_key(|node| zone(*node) == Some(home_zone));
     chosen.truncate(count);
     chosen
 }
@@ -169,7 +170,7 @@ pub fn state_replicas_over_racks(
 ) -> Vec<NodeId> {
     let score = |node: NodeId| HOLDER.part(u64::from(agent.0)).part(u64::from(node.0)).hash();
     let mut ranked = nodes.to_vec();
-    ranked.sort_by_key(|(node, _)| (std::cmp::Reverse(score(*node)), *node));
+    ranked.shared_sort_by_key(|(node, _)| (std::cmp::Reverse(score(*node)), *node));
     let mut chosen = Vec::new();
     while chosen.len() < count {
         let least = (0..ranked.len()).min_by_key(|rank| crowding(ranked[*rank], &chosen, &rack_of));

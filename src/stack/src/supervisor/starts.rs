@@ -11,6 +11,7 @@
 
 use std::collections::BTreeMap;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{AgentId, Instant, ServiceId};
 
 use super::guard::GuardConfiguration;
@@ -57,7 +58,7 @@ impl Starts {
             .filter(|(_, waiting)| !configuration.enabled || may(waiting))
             .map(|(agent, waiting)| (waiting.since, *agent))
             .collect();
-        may.sort_unstable();
+        may.shared_sort();
         let room = (configuration.starts_at_once as usize).saturating_sub(self.under_way.len());
         may.truncate(if configuration.enabled { room } else { usize::MAX });
         let until = now.saturating_add(configuration.recovery_timeout);

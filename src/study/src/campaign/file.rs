@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::LazyLock;
 
 use hms_inputs::parameters::parameters;
+use hms_machine::sort::SharedSort;
 use hms_scenario::Problem;
 use hms_stack::Configuration;
 use hms_trial::{DEFINITIONS, Definition, ObjectiveKind};
@@ -170,7 +171,9 @@ pub(super) fn parse(text: &str) -> Result<Parsed, Vec<Problem>> {
     if reader.problems.is_empty() {
         Ok(parsed)
     } else {
-        reader.problems.sort_by_key(|problem| problem.span.as_ref().map_or(0, |span| span.start));
+        reader
+            .problems
+            .shared_sort_by_key(|problem| problem.span.as_ref().map_or(0, |span| span.start));
         Err(reader.problems)
     }
 }
@@ -283,7 +286,7 @@ impl Reader<'_> {
                 Assignment { path: path.get_ref().clone(), value: located },
             ));
         }
-        assignments.sort_by_key(|(start, _)| *start);
+        assignments.shared_sort_by_key(|(start, _)| *start);
         assignments.into_iter().map(|(_, assignment)| assignment).collect()
     }
 
@@ -344,7 +347,7 @@ impl Reader<'_> {
             };
             axes.push((path.span().start, values.get_ref().iter().map(assign).collect()));
         }
-        axes.sort_by_key(|(start, _): &(usize, Vec<Assignment>)| *start);
+        axes.shared_sort_by_key(|(start, _): &(usize, Vec<Assignment>)| *start);
         axes.into_iter().map(|(_, axis)| axis).collect()
     }
 

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use hms_machine::sort::SharedSort;
 use hms_trial::Definition;
 use serde::Deserialize;
 
@@ -65,7 +66,7 @@ impl Layout {
             of_names("case", |launched| launched.case.clone().unwrap_or_default()),
         ];
         let mut axes = Vec::from_iter(stated.axes.keys());
-        axes.sort_by_key(|path| path.span().start);
+        axes.shared_sort_by_key(|path| path.span().start);
         for path in axes {
             let lacks_it = || damaged(LAUNCH, format!("it lacks a value of `{path}`"));
             factors.push(of_axis(path.get_ref(), all).ok_or_else(lacks_it)?);

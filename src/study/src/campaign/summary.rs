@@ -4,6 +4,7 @@
 use std::borrow::Borrow;
 use std::convert::Infallible;
 
+use hms_machine::sort::SharedSort;
 use hms_trial::{DEFINITIONS, Definition};
 
 use super::Campaign;
@@ -172,7 +173,7 @@ fn ranking(configurations: &[ConfigurationSummary], by: &'static Definition) -> 
         mean.map(|mean| if by.maximise { -mean } else { mean })
     };
     let mut places: Vec<usize> = (0..configurations.len()).collect();
-    places.sort_by(|left, right| match (key(left), key(right)) {
+    places.shared_sort_by(|left, right| match (key(left), key(right)) {
         (Some(left), Some(right)) => left.total_cmp(&right),
         (Some(_), None) => std::cmp::Ordering::Less,
         (None, Some(_)) => std::cmp::Ordering::Greater,

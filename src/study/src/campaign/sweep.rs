@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
+use hms_machine::sort::SharedSort;
 use hms_results::{Build, Table};
 use polars::prelude::DataFrame;
 
@@ -86,7 +87,7 @@ impl<'a> Sweep<'a> {
         let replicates = self.campaign.replicates as usize;
         let mut places: Vec<usize> =
             (0..self.ends.len()).filter(|place| self.ends[*place].is_none()).collect();
-        places.sort_by_key(|place| (place % replicates, *place));
+        places.shared_sort_by_key(|place| (place % replicates, *place));
         places
     }
 

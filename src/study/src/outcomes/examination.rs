@@ -7,6 +7,7 @@
 
 use std::collections::BTreeSet;
 
+use hms_machine::sort::SharedSort;
 use hms_scenario::model::EpisodeKind;
 use hms_settings::{CounterCase, Key};
 
@@ -117,13 +118,13 @@ impl<'g, 'a> Examination<'g, 'a> {
         let names = by_rate.into_iter().map(|(service, _)| service.name.clone());
         let (changed, mut others): (Vec<_>, Vec<_>) =
             names.partition(|name| grid.reach.distance(name) == 0);
-        others.sort_by_key(|name| grid.reach.distance(name));
+        others.shared_sort_by_key(|name| grid.reach.distance(name));
         others.truncate(
             others.partition_point(|name| grid.reach.distance(name) == 1) + OTHER_SERVICES_MAX,
         );
         let mut stalling = Vec::from_iter(changed.iter().chain(&others));
         // A database is most likely to stall, and holds up all its callers.
-        stalling.sort_by_key(|name| {
+        stalling.shared_sort_by_key(|name| {
             !scenario.services.iter().any(|service| service.external && service.name == **name)
         });
         stalling.truncate(if touches.iter().any(is_punished_by_stalls) { STALLING_MAX } else { 0 });

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use hms_inputs::cost::estimate;
 use hms_inputs::shell::quoted;
 use hms_inputs::{InputError, Inputs};
+use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, Seed, ServiceId};
 use hms_scenario::model::{Episode, EpisodeKind, Scenario};
 use serde::{Serialize, Serializer};
@@ -252,7 +253,7 @@ impl<'a> Grid<'a> {
                 keys.extend(episodes.targets(kind).iter().map(|service| (fault, Some(*service))));
             }
         }
-        keys.sort_by_key(|(fault, service)| (*service, *fault));
+        keys.shared_sort_by_key(|(fault, service)| (*service, *fault));
         let screening = Size::for_screening(&with_episodes);
         let site = |&(fault, service): &(Fault, Option<ServiceId>)| Site {
             service: service.map(|id| stated.services[id.index()].name.clone()),
@@ -479,6 +480,6 @@ impl<'a> Grid<'a> {
 /// The items by descending score; equal ones keep their order.
 pub fn ranked<T>(items: impl IntoIterator<Item = T>, score: impl Fn(&T) -> f64) -> Vec<T> {
     let mut scored = Vec::from_iter(items.into_iter().map(|item| (score(&item), item)));
-    scored.sort_by(|(first, _), (second, _)| second.total_cmp(first));
+    scored.shared_sort_by(|(first, _), (second, _)| second.total_cmp(first));
     scored.into_iter().map(|(_, item)| item).collect()
 }

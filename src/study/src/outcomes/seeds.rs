@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use hms_evolve::noise::seeds::{Role, Seeds};
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_scenario::model::Scenario;
 
 use super::grid::key_of;
@@ -30,11 +31,11 @@ pub fn stratified<R: Role>(scenario: &Scenario, seeds: &Seeds<R>, count: usize) 
     // Each kind spreads its seeds evenly from 0 to 1, so sorting by that place interleaves the kinds.
     let mut all = Vec::new();
     for mut of_kind in kinds.into_values() {
-        of_kind.sort_by_key(|(round, _)| *round);
+        of_kind.shared_sort_by_key(|(round, _)| *round);
         let place = |at: usize| (at as f64 + 0.5) / of_kind.len() as f64;
         all.extend(of_kind.iter().enumerate().map(|(at, (_, seed))| (place(at), *seed)));
     }
-    all.sort_by(|(left, _), (right, _)| left.total_cmp(right));
+    all.shared_sort_by(|(left, _), (right, _)| left.total_cmp(right));
     all.into_iter().take(count).map(|(_, seed)| seed).collect()
 }
 

@@ -20,6 +20,7 @@ use std::path::PathBuf;
 
 use hms_evolve::proof::bootstrap::Interval;
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_stack::balancing::BalancingChoice;
 use hms_stack::{Configuration, Tunable, Value, Visitor};
 use hms_trial::{DEFINITIONS, Definition, ObjectiveKind};
@@ -177,7 +178,9 @@ pub fn rank(
     for (place, compared) in comparisons.into_iter().enumerate() {
         ranked.push(summarize(place, seeds, &measured[place], compared, horizon));
     }
-    ranked.sort_by(|left, right| sort_key(left, objective).total_cmp(&sort_key(right, objective)));
+    ranked.shared_sort_by(|left, right| {
+        sort_key(left, objective).total_cmp(&sort_key(right, objective))
+    });
     ranked
 }
 

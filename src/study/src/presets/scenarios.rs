@@ -5,6 +5,7 @@
 //! judged by differences on the same seeds (see [`crate::verdict`]), and by the worst seed as well.
 
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_trial::ObjectiveKind;
 
 use super::{DEFAULT, OFF, Preset};
@@ -129,7 +130,7 @@ pub fn read(
         stacks.push(stack);
     }
     let mean_loss = |stack: &StackResult| stack.lost.map_or(f64::INFINITY, |lost| lost.mean);
-    stacks.sort_by(|left, right| mean_loss(left).total_cmp(&mean_loss(right)));
+    stacks.shared_sort_by(|left, right| mean_loss(left).total_cmp(&mean_loss(right)));
     ScenarioRanking { seeds, stacks }
 }
 

@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 
 use hms_machine::change::{ChangeId, ChangeRecord, ChangeStep, Document, Notice, RELEASE, Setting};
+use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, Instant, NodeId};
 use hms_scenario::model::{ChangeFault, FaultKind, Flaw};
 use hms_sim::faults::{ScheduledFault, Victims};
@@ -228,7 +229,7 @@ fn history(world: &World<Node>) -> Vec<Change> {
         }
     }
     let mut changes: Vec<_> = changes.into_values().collect();
-    changes.sort_by_key(|change| change.at);
+    changes.shared_sort_by_key(|change| change.at);
     changes
 }
 
@@ -330,7 +331,7 @@ fn failures(
     let anyway: Vec<_> =
         unchanged(last.saturating_add(NEARBY)).into_iter().filter(|row| loss(row) >= 0.1).collect();
     outages.retain(|(at, _)| anyway.iter().all(|row| row.at.max(*at) - row.at.min(*at) > NEARBY));
-    outages.sort_by_key(|(_, change)| *change);
+    outages.shared_sort_by_key(|(_, change)| *change);
     outages.dedup_by_key(|(_, change)| *change);
     outages.len()
 }

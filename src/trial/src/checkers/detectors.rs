@@ -16,6 +16,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_machine::sort::SharedSort;
 use hms_machine::statistics::{mean, quantile, ratio};
 use hms_machine::{Instant, NodeId, Record};
 use hms_scenario::model::Cluster;
@@ -208,7 +209,7 @@ fn pair_seconds(timeline: &Timeline, observers: usize, warmup: Instant) -> f64 {
         changes.push((stretch.until.max(warmup), -1.0));
     }
     changes.push((timeline.end, 0.0));
-    changes.sort_by_key(|(at, _)| *at);
+    changes.shared_sort_by_key(|(at, _)| *at);
     let mut working = 0.0;
     let mut since = warmup;
     let mut sum = 0.0;

@@ -13,6 +13,7 @@ mod replicas;
 use std::cmp::Reverse;
 use std::ops::Range;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Instant, Reason, ServiceId};
 use hms_scenario::model::Scenario;
 use hms_sim::services::placement::Placement;
@@ -196,7 +197,7 @@ struct Periods(Vec<Range<Instant>>);
 impl FromIterator<Range<Instant>> for Periods {
     fn from_iter<I: IntoIterator<Item = Range<Instant>>>(periods: I) -> Self {
         let mut periods = Vec::from_iter(periods);
-        periods.sort_by_key(|period| period.start);
+        periods.shared_sort_by_key(|period| period.start);
         periods.dedup_by(|next, kept| {
             let is_joined = next.start <= kept.end;
             if is_joined {

@@ -20,6 +20,7 @@ mod worst;
 
 use std::collections::BTreeSet;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{AgentId, Cause, Duration, Instant, NodeId, Record};
 use hms_scenario::model::Scenario;
 use hms_sim::faults::{FaultId, Schedule};
@@ -192,7 +193,7 @@ impl Incident {
     pub fn first_attempt(&self) -> Option<bool> {
         let mut treated: Vec<AgentId> =
             self.recoveries.iter().map(|recovery| recovery.agent).collect();
-        treated.sort_unstable();
+        treated.shared_sort();
         treated.dedup();
         let first =
             |agent: &AgentId| self.recoveries.iter().find(|recovery| recovery.agent == *agent);
@@ -302,7 +303,7 @@ fn follow_trace(evidence: &Evidence<'_>) -> Vec<Incident> {
         open.close(open.incident.start);
         closed.push(open.incident);
     }
-    closed.sort_by_key(|incident| incident.fault);
+    closed.shared_sort_by_key(|incident| incident.fault);
     closed
 }
 

@@ -1,5 +1,6 @@
 //! Follows an incident from the beginning of its fault until nothing of it is left.
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{AgentId, Duration, Exit, Instant, NodeId, Record};
 use hms_scenario::model::{Aftermath, FaultKind, Scenario};
 use hms_sim::faults::{FaultId, ScheduledFault, Victims};
@@ -165,7 +166,7 @@ impl<'a> Open<'a> {
                 if self.active && truth.places.is_spare(agent) && self.agents.contains(&agent) =>
             {
                 add(&mut self.incident.affected, agent);
-                self.incident.affected.sort_unstable();
+                self.incident.affected.shared_sort();
             }
             // An agent that is ready on another node is not down: this was an older or a needless
             // process of it.

@@ -1,5 +1,6 @@
 //! Whether service could be restored: memory for what went down, and its state within reach.
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{AgentId, Instant, NodeId};
 use hms_sim::world::{TraceKind, TraceRow};
 use hms_stack::supervisor::placement;
@@ -35,7 +36,7 @@ pub(super) fn reachable(incident: &Incident, evidence: &Evidence<'_>) -> Option<
     let works = &evidence.timeline.works;
     let begins = works.iter().flatten().map(|stretch| stretch.from).filter(|begin| *begin > from);
     let mut instants: Vec<Instant> = std::iter::once(from).chain(begins).collect();
-    instants.sort_unstable();
+    instants.shared_sort();
     let works_at = |node: NodeId, at: Instant| {
         works[node.index()].iter().any(|stretch| stretch.from <= at && at < stretch.until)
     };

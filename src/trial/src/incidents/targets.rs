@@ -1,5 +1,6 @@
 //! The targets of a fault, and their description.
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{AgentId, NodeId};
 use hms_scenario::model::{FaultKind, PartitionShape, Scenario};
 use hms_sim::faults::{ScheduledFault, Victims};
@@ -48,7 +49,7 @@ pub(super) fn targets_from(
         (_, Victims::Service(service)) => (Vec::new(), places.by_service[service.index()].clone()),
         (_, Victims::Links { from, to, .. }) => {
             let mut nodes: Vec<_> = from.iter().chain(to).copied().collect();
-            nodes.sort_unstable();
+            nodes.shared_sort();
             nodes.dedup();
             (nodes, Vec::new())
         }
@@ -72,7 +73,7 @@ pub(super) fn harmed_from(
     }
     let all = (0..places.agents.len()).map(AgentId::from_index);
     agents.extend(all.filter(|agent| nodes.contains(&home(*agent))));
-    agents.sort_unstable();
+    agents.shared_sort();
     agents.dedup();
     agents
 }

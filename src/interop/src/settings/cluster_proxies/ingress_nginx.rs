@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::Duration;
+use hms_machine::sort::SharedSort;
 
 use super::{record_defaults, second_proxy, spare_unsafe_methods};
 use crate::document::Node;
@@ -66,7 +67,7 @@ pub(super) fn read(
     }
     for (service, ingresses) in &mut by_service {
         // The shortest path gets most kinds of request. The others' annotations stay unused.
-        ingresses.sort_by_key(|(length, _)| *length);
+        ingresses.shared_sort_by_key(|(length, _)| *length);
         let annotations = ingresses[0].1.at(&["metadata", "annotations"]);
         record(service, Options { annotations, general }, known, found);
     }

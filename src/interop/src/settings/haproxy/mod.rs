@@ -24,6 +24,7 @@ mod tests;
 
 use hms_machine::Duration;
 use hms_machine::protocol::{Protocol, Wire};
+use hms_machine::sort::SharedSort;
 
 use self::backends::{Backend, CONDITIONS, Options, Server, ServerOptions, Stated};
 pub(super) use self::export::export;
@@ -74,7 +75,7 @@ fn parse_all<'a>(sources: &[&'a Source]) -> Result<Vec<Section<'a>>, BadInput> {
     let mut files: Vec<_> = sources.iter().copied().map(syntax::parse).collect::<Result<_, _>>()?;
     let has =
         |file: &[Section<'_>], kind| file.iter().any(|section| section.header.word(0) == kind);
-    files.sort_by_key(|file| {
+    files.shared_sort_by_key(|file| {
         let is_main =
             file.iter().any(|section| section.header.source.name.ends_with("haproxy.cfg"));
         (!has(file, "global"), !is_main)

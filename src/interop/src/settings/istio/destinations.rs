@@ -6,6 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_machine::sort::SharedSort;
+
 use super::{GROUP, traffic};
 use crate::document::{Data, Document, Id, Node};
 use crate::error::BadInput;
@@ -37,7 +39,7 @@ impl Destination {
         }
         let has_policy = |rule: &&Object<'_>| rule.node.at(&["spec", "trafficPolicy"]).is_some();
         let audience = |rule: &Object<'_>| rule.node.at(&["spec", "exportTo"]).map(Node::data);
-        rules.sort_by_key(|rule| (created(rule).is_none(), created(rule)));
+        rules.shared_sort_by_key(|rule| (created(rule).is_none(), created(rule)));
         let owner = rules.iter().find(has_policy).unwrap_or(&rules[0]);
         let mut is_ambiguous = rules.iter().any(|rule| audience(rule) != audience(owner));
         for other in rules.iter().filter(has_policy).skip(1) {

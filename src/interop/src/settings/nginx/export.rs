@@ -4,6 +4,7 @@
 //! A `zone` is added where workers must count together; `non_idempotent` never is.
 
 use hms_machine::protocol::Protocol;
+use hms_machine::sort::SharedSort;
 use hms_settings::Part::{NginxLocation, NginxServer, NginxUpstream};
 
 use super::routes::{self, MODELLED, Route};
@@ -159,7 +160,7 @@ impl Editor<'_> {
         words.retain(|word| word.chars().all(|sign| sign.is_alphanumeric() || sign == '_'));
         // `error` stands for refusals and resets, and stays if one of them needs it.
         let mut conditions = Vec::from_iter(CONDITIONS.iter().zip(switches));
-        conditions.sort_by_key(|(_, on)| *on);
+        conditions.shared_sort_by_key(|(_, on)| *on);
         for ((_, word), on) in conditions {
             if let Some(on) = on {
                 switch_word(&mut words, word, on);

@@ -16,6 +16,7 @@ mod tests;
 
 use hms_machine::Duration;
 use hms_machine::protocol::Protocol;
+use hms_machine::sort::SharedSort;
 use hms_settings::Part::NginxLocation;
 
 pub(super) use self::export::export;
@@ -72,7 +73,7 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
     }
     // A file that is included in several places has given its notes each time.
     let mut notes = found.notes.split_off(first_note);
-    notes.sort_by(|note, other| (&note.place, &note.text).cmp(&(&other.place, &other.text)));
+    notes.shared_sort_by(|note, other| (&note.place, &note.text).cmp(&(&other.place, &other.text)));
     notes.dedup();
     found.notes.extend(notes);
     add_system(found, System::Nginx, declared);

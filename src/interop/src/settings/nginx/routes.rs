@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use hms_machine::sort::SharedSort;
 use hms_settings::Part::NginxLocation;
 
 use super::syntax::{DEPTH_MAX, Directive};
@@ -110,7 +111,7 @@ pub(super) fn resolve<'a>(
     // Files that can include others come first: the main one, then sites, then snippets.
     let has = |index: usize, name| files[index].1.iter().any(|top| top.word(0) == name);
     let mut order = Vec::from_iter(0..files.len());
-    order.sort_by_key(|index| ["http", "server", "location"].map(|name| !has(*index, name)));
+    order.shared_sort_by_key(|index| ["http", "server", "location"].map(|name| !has(*index, name)));
     for index in order {
         if !walker.is_included[index] {
             let inherited = walker.http.filter(|_| !has(index, "http")).unwrap_or_default();

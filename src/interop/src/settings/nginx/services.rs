@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use hms_machine::Duration;
+use hms_machine::sort::SharedSort;
 
 use super::routes::{KEYWORDS, Route, Routes, Upstream};
 use super::syntax::{Directive, parse_time};
@@ -113,7 +114,7 @@ pub(super) fn group<'a>(
     }
     // The location with the shortest prefix gets most kinds of request.
     let mut routes = Vec::from_iter(&all.routes);
-    routes.sort_by_key(|route| {
+    routes.shared_sort_by_key(|route| {
         let words = &route.location.words;
         let is_special = route.location.word(1).starts_with(['~', '=', '@']);
         (is_special, route.upgrades, words[words.len() - 1].text.len())

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use hms_machine::Duration;
+use hms_machine::sort::SharedSort;
 
 use super::properties::{Properties, Property, relaxed};
 use crate::error::BadInput;
@@ -114,7 +115,7 @@ pub(super) fn resolve<'a>(file: &'a Properties<'_>) -> Result<Vec<Instance<'a>>,
         });
     }
     // Of two instances for one call, the one that names the service counts.
-    instances.sort_by_key(|instance| instance.callee.is_some());
+    instances.shared_sort_by_key(|instance| instance.callee.is_some());
     Ok(instances)
 }
 

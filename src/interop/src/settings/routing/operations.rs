@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::protocol::Wire;
+use hms_machine::sort::SharedSort;
 
 use super::conditions::{Fit, Methods, Paths, Template};
 use super::plan::is_rounded;
@@ -209,6 +210,6 @@ pub(in crate::settings) fn branches<'a>(
     let edited = BTreeSet::from_iter(branches.iter().map(|branch| branch.rule.unchanged_remark()));
     export.remarks.retain(|remark| !edited.contains(remark));
     // Copies start from the routes as they were.
-    branches.sort_by_key(Branch::is_whole);
+    branches.shared_sort_by_key(Branch::is_whole);
     branches
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::Duration;
 use hms_machine::protocol::{Obstacle, Wire};
+use hms_machine::sort::SharedSort;
 
 use super::conditions::Template;
 use super::{Known, NO_TIMEOUT, Policy, is_of_routes, retry_on};
@@ -210,7 +211,9 @@ impl<'a> Plan<'a> {
         }
         let by_scope = scopes.iter().filter_map(|scope| self.index.get(scope));
         let mut positions: Vec<usize> = by_scope.flatten().copied().collect();
-        positions.sort_by_key(|position| (self.settings[*position].scope.precedence(), *position));
+        positions.shared_sort_by_key(|position| {
+            (self.settings[*position].scope.precedence(), *position)
+        });
         positions
     }
 

@@ -14,6 +14,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::Duration;
+use hms_machine::sort::SharedSort;
 
 use super::{Member, MetricsError};
 
@@ -161,7 +162,7 @@ impl Page {
     /// The `count` peers with the most round trips, and any others with a similar number.
     fn longest_recorded<'a>(&self, mut peers: Vec<&'a String>, count: usize) -> Vec<&'a String> {
         let mut times: Vec<f64> = peers.iter().map(|peer| self.recorded(peer)).collect();
-        times.sort_by(|one, other| other.total_cmp(one));
+        times.shared_sort_by(|one, other| other.total_cmp(one));
         if let Some(least) = times.get(count.saturating_sub(1)) {
             peers.retain(|peer| self.recorded(peer) >= SIMILAR * least);
         }
@@ -299,7 +300,7 @@ impl Page {
         let peers = members.saturating_sub(1).max(1);
         let longest_first = |peers: Vec<&String>| {
             let mut times: Vec<f64> = peers.into_iter().map(|peer| self.recorded(peer)).collect();
-            times.sort_by(|one, other| other.total_cmp(one));
+            times.shared_sort_by(|one, other| other.total_cmp(one));
             times
         };
         let (current, connected) =

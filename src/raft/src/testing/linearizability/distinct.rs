@@ -9,6 +9,8 @@
 
 use std::fmt::Debug;
 
+use hms_machine::sort::SharedSort;
+
 use super::{Operation, Register, decide};
 
 /// What happened to one value. Times are shifted by 1, as the register began without a value at
@@ -54,7 +56,7 @@ fn clusters<V: Ord>(history: &[Operation<Register<V>>]) -> Option<Option<Vec<Clu
             Register::Swap { .. } => return None,
         }
     }
-    parts.sort_unstable();
+    parts.shared_sort();
     let mut clusters: Vec<Cluster> = Vec::new();
     let mut unwritten = false;
     for cluster in parts.chunk_by(|one, other| one.0 == other.0) {

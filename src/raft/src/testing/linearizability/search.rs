@@ -3,6 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use hms_machine::sort::SharedSort;
+
 use super::{Model, Operation};
 
 /// Calls and returns in the order of their times, as a list from which operations are taken out and
@@ -30,7 +32,7 @@ impl Events {
             times.push((*called, operation, true));
             times.extend(returned.map(|returned| (returned, operation, false)));
         }
-        times.sort_unstable();
+        times.shared_sort();
         let mut places = vec![None; history.len()];
         for (place, (_, operation, is_call)) in times.iter().enumerate() {
             if !is_call {

@@ -7,6 +7,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::str::FromStr;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Draw, NodeId, Purpose, Seed, Streams};
 
 use super::case::{Case, Healing};
@@ -90,7 +91,7 @@ impl Trial {
             other.is_like(failure) && case.run().is_err_and(|again| again.is_like(failure))
         });
         let mut others: Vec<Case> = alike.map(|(case, _)| case).take(OTHER_CASES).collect();
-        others.sort_by_key(|case| case.founders.voters.len() * case.steps.len());
+        others.shared_sort_by_key(|case| case.founders.voters.len() * case.steps.len());
         let shrunk = others.iter().take(OTHERS_SHRUNK).map(Case::shrink);
         shrunk.fold(
             case.shrink(),

@@ -1,5 +1,6 @@
 //! The best candidate so far over the trials, and at its end the held-out result.
 
+use hms_machine::sort::SharedSort;
 use hms_results::Columns;
 use hms_results::plots::{Chart, ChartCurve, CurveRole};
 
@@ -61,7 +62,7 @@ pub(super) fn chart(objective: &Objective, generations: &Columns, verdict: &Rows
     curves.extend(references);
     let mut stacks = held_out.texts("stack");
     // The winner comes last, after a second answer.
-    stacks.sort_by_key(|stack| *stack == OPTIMIZED);
+    stacks.shared_sort_by_key(|stack| *stack == OPTIMIZED);
     for stack in stacks {
         let row = held_out.with("stack", stack);
         let Some(value) = row.numbers("value").pop() else { continue };

@@ -4,6 +4,7 @@
 use hms_evolve::Rng;
 use hms_inputs::parameters::{parameters, with_values};
 use hms_machine::Duration;
+use hms_machine::sort::SharedSort;
 use hms_stack::{Tunable, Value};
 use hms_study::outcomes::{Stopped, ranked};
 
@@ -41,8 +42,9 @@ impl Analyst<'_> {
         numbers.retain(|(tunable, value)| {
             active.contains(&tunable.name) && !matches!(value, Value::Switch(_) | Value::Choice(_))
         });
-        numbers
-            .sort_by_key(|(tunable, _)| path.iter().all(|step| step.change.name != tunable.name));
+        numbers.shared_sort_by_key(|(tunable, _)| {
+            path.iter().all(|step| step.change.name != tunable.name)
+        });
         let lost = |values: &[(&str, Value)], seeds: usize| -> Result<Gains, Stopped> {
             let stacks = [winner.clone(), repair(with_values(winner, values), genes.base())];
             let rows = self.measure(&stacks, seeds)?;

@@ -22,6 +22,7 @@
 
 use hms_evolve::Rng;
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_machine::statistics::{correlation, mean, ranks};
 
 use super::Analyst;
@@ -150,7 +151,7 @@ fn read(genomes: &[Vec<Option<f64>>], losses: &[f64], master_seed: Seed) -> Sens
             }
         }
     }
-    interactions.sort_by(|a, b| b.share.total_cmp(&a.share).then(a.genes.cmp(&b.genes)));
+    interactions.shared_sort_by(|a, b| b.share.total_cmp(&a.share).then(a.genes.cmp(&b.genes)));
     Sensitivity { effects, interactions, individuals }
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use hms_evolve::Rng;
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_scenario::model::{EpisodeKind, Scenario};
 use hms_study::units::{percent, signed_change};
 use serde::{Deserialize, Serialize};
@@ -107,7 +108,7 @@ impl Family {
             }
         }
         let rise = |case: &HarmedCase| case.optimized - case.baseline;
-        harmed.sort_by(|first, second| rise(second).total_cmp(&rise(first)));
+        harmed.shared_sort_by(|first, second| rise(second).total_cmp(&rise(first)));
         let range = range(&pairs, rng);
         let by_fault = by_fault(scenario, seeds, &pairs);
         Family { range, by_fault, harmed, ..Family::default() }

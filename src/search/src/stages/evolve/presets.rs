@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use hms_inputs::parameters::value_of;
+use hms_machine::sort::SharedSort;
 use hms_stack::Configuration;
 use hms_study::outcomes::Stopped;
 
@@ -30,7 +31,7 @@ impl Search<'_> {
                 by_preset.iter().map(|measurements| campaign.goals.evaluate(measurements));
             let mut ranked = Vec::from_iter(evaluations.zip(field));
             ranked.retain(|(evaluation, _)| evaluation.failure.is_none());
-            ranked.sort_by(|(first, _), (second, _)| {
+            ranked.shared_sort_by(|(first, _), (second, _)| {
                 let by_violation =
                     first.violation().max(0.0).total_cmp(&second.violation().max(0.0));
                 by_violation.then(first.objectives[0].total_cmp(&second.objectives[0]))
@@ -57,7 +58,7 @@ fn parts_of(space: &Space, preset: &Configuration) -> Vec<Changes> {
             value_of(preset, gene.setting.name).filter(|value| Some(*value) != gene.baseline);
         changes.extend(value.map(|value| (at, gene.nearest_to(value))));
     }
-    changes.sort_by(|(first, _), (second, _)| {
+    changes.shared_sort_by(|(first, _), (second, _)| {
         space.genes[*second].weight.total_cmp(&space.genes[*first].weight)
     });
     let mut parts: BTreeMap<_, Changes> = BTreeMap::new();

@@ -2,6 +2,7 @@
 //! in which it can cure the leader's failures, and its lead is scaled up to all.
 
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_study::outcomes::Stopped;
 
 use super::blame::Blame;
@@ -121,7 +122,7 @@ impl Search<'_> {
                 has_acted: of_child != of_leader,
             });
         }
-        screened.sort_by(|first, second| second.lead.total_cmp(&first.lead));
+        screened.shared_sort_by(|first, second| second.lead.total_cmp(&first.lead));
         Ok(screened)
     }
 
@@ -133,7 +134,7 @@ impl Search<'_> {
             episodes.iter().map(|episode| (self.weight_for(child, episode), episode)),
         );
         let priority = |(weight, episode): &(f64, &Episode)| episode.luck / weight;
-        weighted.sort_by(|first, second| priority(first).total_cmp(&priority(second)));
+        weighted.shared_sort_by(|first, second| priority(first).total_cmp(&priority(second)));
         let chosen = &weighted[..count.min(weighted.len())];
         let seeds = chosen.iter().map(|(_, episode)| episode.seed).collect();
         (seeds, mean_weight(&weighted) / mean_weight(chosen))

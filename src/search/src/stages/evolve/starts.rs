@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_settings::Values;
 use hms_study::outcomes::Stopped;
 use hms_study::remedies::{self, Remedy};
@@ -65,7 +66,7 @@ fn shortened(mut changes: Changes, space: &Space, variation: &Variation<'_>) -> 
     }
     let mut changes = Vec::from_iter(changes);
     let promise = |(gene, _): &(usize, usize)| variation.weight(BASELINE, *gene);
-    changes.sort_by(|first, second| promise(second).total_cmp(&promise(first)));
+    changes.shared_sort_by(|first, second| promise(second).total_cmp(&promise(first)));
     changes.into_iter().take(CHANGES_MAX).collect()
 }
 
@@ -91,7 +92,7 @@ pub(super) fn known(
     for (mut steps, count) in sources {
         steps.retain(|step| step.iter().any(|change| !tried.contains(&change)));
         let mut ranked = Vec::from_iter(steps.into_iter().map(|step| (promise(&step), step)));
-        ranked.sort_by(|(first, _), (second, _)| second.total_cmp(first));
+        ranked.shared_sort_by(|(first, _), (second, _)| second.total_cmp(first));
         for (_, step) in ranked.into_iter().take(count) {
             let mut child = leader.clone();
             for (gene, value) in step {
@@ -113,7 +114,7 @@ fn remedies_for_worst(trials: &Trials<'_>, leader: &Changes, seeds: &[Seed]) -> 
         let errors = trials.reading(leader, *seed).map(|reading| reading.error_rate());
         failures.extend(errors.filter(|errors| *errors > 0.0).zip(service));
     }
-    failures.sort_by(|(first, _), (second, _)| second.total_cmp(first));
+    failures.shared_sort_by(|(first, _), (second, _)| second.total_cmp(first));
     let mut steps = BTreeSet::new();
     for (_, service) in failures.into_iter().take(WORST_EPISODES) {
         let name = &space.scenario.services[service.index()].name;

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use hms_evolve::algorithms::Guide;
 use hms_evolve::{Rng, weighted_position};
 use hms_inputs::parameters::number;
+use hms_machine::sort::SharedSort;
 use hms_settings::{Key, Values};
 use hms_study::outcomes::Reading;
 use hms_trial::settings::Scope;
@@ -123,7 +124,7 @@ impl<'a> Variation<'a> {
         let mut broad = Vec::from_iter(
             (0..genes.len()).filter(|at| !parent.contains_key(at) && is_broad(&genes[*at], genes)),
         );
-        broad.sort_by_key(|at| std::cmp::Reverse(genes[*at].services.len()));
+        broad.shared_sort_by_key(|at| std::cmp::Reverse(genes[*at].services.len()));
         let child = |gene: usize| {
             let value = match genes[gene].setting.values {
                 Values::Timeouts => 0,

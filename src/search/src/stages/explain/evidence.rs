@@ -3,6 +3,7 @@
 
 use hms_inputs::parameters::number;
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_settings::Cost;
 use hms_stack::Value;
 use hms_study::outcomes::Stopped;
@@ -96,7 +97,7 @@ fn helped(
         [rest, winner].map(|side| trials.figures(side, batch).unwrap_or_default());
     let mut kinds = by_fault(&trials.plan.space.scenario, seeds, &error_rates([&without, &with]));
     kinds.retain(|kind| fall(kind) > 0.0 && percent(kind.baseline) != percent(kind.optimized));
-    kinds.sort_by(|first, second| fall(second).total_cmp(&fall(first)));
+    kinds.shared_sort_by(|first, second| fall(second).total_cmp(&fall(first)));
     Ok(kinds)
 }
 

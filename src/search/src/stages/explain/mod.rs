@@ -6,6 +6,7 @@ pub(crate) mod sensitivity;
 mod weak_points;
 
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_scenario::model::Arrivals;
 use hms_settings::System;
 use hms_study::outcomes::Stopped;
@@ -115,7 +116,7 @@ impl Run<'_> {
             let gene = space.genes[at].clone();
             changes.push((at, Change { value: gene.values[value], gene, share, evidence }));
         }
-        changes.sort_by(|(_, first), (_, second)| second.share.total_cmp(&first.share));
+        changes.shared_sort_by(|(_, first), (_, second)| second.share.total_cmp(&first.share));
         Ok(changes)
     }
 
@@ -200,7 +201,7 @@ impl Run<'_> {
                     .map(|(_, offer)| offer.clone()),
             });
         }
-        points.sort_by(|first, second| {
+        points.shared_sort_by(|first, second| {
             first.values.partial_cmp(&second.values).expect("none is NaN")
         });
         points

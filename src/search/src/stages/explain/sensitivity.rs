@@ -4,6 +4,7 @@
 //! and each is then set to both ends of its range in otherwise equal cases.
 
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_scenario::model::{Assumption, EpisodeKind};
 use hms_study::outcomes::Stopped;
 use hms_study::units::signed_change;
@@ -45,7 +46,7 @@ pub(crate) fn to_measure(
     let scaled = |gain: f64| if in_few > 0.0 { 1.0 - (1.0 - gain) * in_all / in_few } else { gain };
     for suspect in suspects(&drawn, &pairs) {
         let mut values = Vec::from_iter(drawn.iter().map(|all| &all[suspect]));
-        values.sort_by(|first, second| first.position.total_cmp(&second.position));
+        values.shared_sort_by(|first, second| first.position.total_cmp(&second.position));
         let [low, high] = [values[0], values[values.len() - 1]];
         let at_low = gain_with(trials, plan, winner, low, seeds)?;
         let at_high = gain_with(trials, plan, winner, high, seeds)?;
@@ -61,7 +62,7 @@ pub(crate) fn to_measure(
     }
     let difference = |value: &Sensitivity| (value.gains[0] - value.gains[1]).abs();
     found.retain(|value| difference(value) >= DIFFERENCE_MIN);
-    found.sort_by(|first, second| difference(second).total_cmp(&difference(first)));
+    found.shared_sort_by(|first, second| difference(second).total_cmp(&difference(first)));
     found.truncate(REPORTED);
     Ok(found)
 }
@@ -98,7 +99,7 @@ fn suspects(drawn: &[Vec<Assumption>], pairs: &[(f64, f64)]) -> Vec<usize> {
         product.abs() / spread.sqrt().max(f64::EPSILON)
     };
     let mut all = Vec::from_iter((0..drawn[0].len()).map(|at| (strength(at), at)));
-    all.sort_by(|(first, _), (second, _)| second.total_cmp(first));
+    all.shared_sort_by(|(first, _), (second, _)| second.total_cmp(first));
     all.into_iter().take(SUSPECTED_VALUES).map(|(_, at)| at).collect()
 }
 

@@ -4,6 +4,7 @@
 //! So they are listed apart, and are no part of the gain of the settings.
 
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_scenario::model::Fixed;
 use hms_settings::Key;
 use hms_stack::Value;
@@ -66,6 +67,6 @@ pub(crate) fn find(
         }
     }
     let cost = |point: &WeakPoint| point.failed_requests[0] - point.failed_requests[1];
-    found.sort_by(|first, second| cost(second).total_cmp(&cost(first)));
+    found.shared_sort_by(|first, second| cost(second).total_cmp(&cost(first)));
     Ok(found)
 }

@@ -1,6 +1,7 @@
 //! The ways in which a winner is checked.
 
 use hms_inputs::Inputs;
+use hms_machine::sort::SharedSort;
 use hms_stack::Configuration;
 use hms_study::outcomes::{
     Cases, Examination, Fault, Figure, Grid, GridError, Judged, Reach, Setback, Severity, Stopped,
@@ -175,7 +176,7 @@ impl Run<'_> {
                 added.contains(faults),
             ));
         }
-        listed.sort_by(|first, second| {
+        listed.shared_sort_by(|first, second| {
             second.is_worse.cmp(&first.is_worse).then(second.rise().total_cmp(&first.rise()))
         });
         listed.truncate(STRESS_FINDINGS_MAX);

@@ -4,6 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, Instant, NodeId, Severity};
 
 use super::alert::Firing;
@@ -256,7 +257,7 @@ impl Alerts {
         let due = groups.iter().filter(|(_, group)| group.due().is_some_and(|due| due <= now));
         let mut order: Vec<_> =
             due.map(|(key, group)| (Reverse(group.worst()), group.news, *key)).collect();
-        order.sort_unstable();
+        order.shared_sort();
         for (_, _, key) in order {
             let group = groups.get_mut(&key).expect("the order names groups that are there");
             let rate = rates.entry(group.receiver).or_default();

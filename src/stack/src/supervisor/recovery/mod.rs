@@ -12,6 +12,7 @@ mod turn;
 use std::collections::BTreeMap;
 use std::mem::Discriminant;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{
     AgentEvent, AgentId, Cause, Context, Directory, Duration, Instant, Purpose, Reading, Rung,
     StateSource,
@@ -233,7 +234,7 @@ impl Recovery {
         cx: &mut Context<'_, M>,
     ) {
         let mut new: Vec<_> = replicas.iter().filter(|(id, _)| !self.supervises(*id)).collect();
-        new.sort_by_key(|(id, _)| *id);
+        new.shared_sort_by_key(|(id, _)| *id);
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for &(id, source) in new {
             let (service, place) = situation.service_of(id);

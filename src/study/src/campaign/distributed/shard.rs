@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read, Seek, Write};
 
+use hms_machine::sort::SharedSort;
 use hms_results::{Table, with_later_columns};
 use polars::prelude::{
     DataFrame, IntoColumn, NewChunkedArray, ParallelStrategy, ParquetReader, ParquetWriter,
@@ -84,7 +85,7 @@ fn rename_runs(incidents: &mut DataFrame, renamed: &BTreeMap<&str, &str>) -> Pol
 
 /// The file for all trials of a batch, given in any order.
 pub(super) fn encode(plan: &Plan, batch: usize, mut made: Vec<Made>) -> Vec<u8> {
-    made.sort_by_key(|trial| plan.number(trial.finished.index));
+    made.shared_sort_by_key(|trial| plan.number(trial.finished.index));
     let ends: Vec<&End> = made.iter().map(|trial| &trial.finished.end).collect();
     let runs =
         tables::runs(plan.campaign(), made.iter().map(|trial| trial.finished.index), &ends).frame;

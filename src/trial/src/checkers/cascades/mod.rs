@@ -31,6 +31,7 @@
 
 use std::collections::BTreeMap;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{AgentId, Duration, Exit, Instant, NodeId, Record, ServiceId};
 use hms_scenario::model::Scenario;
 use hms_sim::faults::FaultId;
@@ -116,7 +117,7 @@ pub(crate) fn check(evidence: &Evidence<'_>) -> Vec<Cascade> {
     all.extend(callers(evidence));
     all.extend(evidence.incidents.iter().filter_map(|incident| metastable(incident, evidence)));
     all.extend(poison(evidence));
-    all.sort_by_key(|cascade| cascade.at);
+    all.shared_sort_by_key(|cascade| cascade.at);
     all
 }
 

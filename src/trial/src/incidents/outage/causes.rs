@@ -12,6 +12,7 @@
 
 use std::collections::BTreeMap;
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Instant, Membership, ServiceId};
 use hms_scenario::model::{HostChange, Scenario};
 
@@ -72,7 +73,7 @@ pub(super) fn events(evidence: &Evidence<'_>, incidents: &[Incident]) -> Vec<Eve
             .iter()
             .map(|agent| evidence.places.agents[agent.index()].service)
             .collect();
-        services.sort_unstable();
+        services.shared_sort();
         services.dedup();
         let cause = OutageCause {
             at: incident.start,
@@ -97,7 +98,7 @@ pub(super) fn events(evidence: &Evidence<'_>, incidents: &[Incident]) -> Vec<Eve
         .iter()
         .map(|change| membership_event(evidence.scenario, change));
     let mut events: Vec<Event> = faults.chain(changes).chain(membership).collect();
-    events.sort_by_key(|event| event.cause.at);
+    events.shared_sort_by_key(|event| event.cause.at);
     events
 }
 

@@ -9,6 +9,7 @@
 //!
 //! All times are in buckets, and ranges exclude their end.
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, Instant, ServiceId};
 use hms_sim::world::{REACH, RequestRow};
 
@@ -218,7 +219,7 @@ impl<'a> Line<'a> {
         if let Some(last) = pieces.last_mut() {
             *last = last.plus(piece);
         }
-        pieces.sort_by(|piece, other| piece.share().total_cmp(&other.share()));
+        pieces.shared_sort_by(|piece, other| piece.share().total_cmp(&other.share()));
         let mut steady = Tally::default();
         for piece in pieces {
             let together = steady.plus(piece);

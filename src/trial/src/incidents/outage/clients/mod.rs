@@ -11,6 +11,7 @@
 //! - An outage that never ends misses the SLO, unless it began in the last tenth of the run (at
 //!   most its last ten seconds).
 
+use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, Instant};
 
 use super::causes::{Attribution, Event, by_reasons};
@@ -148,7 +149,7 @@ fn without_event(degradation: Degradation, started: u64) -> OutageCause {
 
 /// Joins outages that overlap.
 fn merge(mut outages: Vec<Outage>) -> Vec<Outage> {
-    outages.sort_by_key(|outage| outage.start);
+    outages.shared_sort_by_key(|outage| outage.start);
     let mut merged: Vec<Outage> = Vec::new();
     for outage in outages {
         match merged.last_mut() {
@@ -165,7 +166,7 @@ fn merge(mut outages: Vec<Outage>) -> Vec<Outage> {
     for outage in &mut merged {
         // A host that drains and then leaves is one cause, and so is what is unexplained for
         // several loads.
-        outage.causes.sort_by(|cause, other| {
+        outage.causes.shared_sort_by(|cause, other| {
             (cause.kind, &cause.name, cause.at).cmp(&(other.kind, &other.name, other.at))
         });
         outage
