@@ -371,3 +371,21 @@ fn the_wheel_allows_only_the_minor_release_of_ray_that_is_tested() {
         "hms/cluster.py uses private names of Ray: {range}"
     );
 }
+
+#[test]
+fn the_unit_tests_that_a_crate_leaves_out_are_those_that_the_package_of_tests_builds() {
+    let tree =
+        cargo(&["tree", "--offline", "--workspace", "--prefix", "none", "--format", "{lib} {f}"]);
+    let left_out: BTreeSet<&str> = tree
+        .lines()
+        .filter(|line| line.contains("unit-tests-elsewhere"))
+        .filter_map(|line| line.split(' ').next())
+        // It only passes the feature on.
+        .filter(|name| *name != "hms_lab")
+        .collect();
+
+    let manifest: toml::Table = include_str!("libraries/Cargo.toml").parse().unwrap();
+    let programs = manifest["test"].as_array().unwrap();
+    let names = programs.iter().map(|program| program["name"].as_str().unwrap());
+    assert_eq!(left_out, names.filter(|name| name.starts_with("hms_")).collect());
+}

@@ -1,6 +1,9 @@
 //! Deterministic discrete-event simulation of clusters, generic over the `Machine` that runs on
 //! each node.
 
+// A build of the whole workspace takes the unit tests from `tests/libraries`.
+#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer))))]
+
 pub mod call;
 pub mod cluster;
 pub mod faults;

@@ -24,6 +24,9 @@
 //! of 20 loses an end of NSGA-III's Pareto front, and on FDA3, one change of 48 takes eleven
 //! generations to follow instead of ten.
 
+// A build of the whole workspace takes the unit tests from `tests/libraries`.
+#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer))))]
+
 pub mod algorithms;
 mod eigen;
 pub mod genome;
@@ -37,8 +40,6 @@ pub mod run;
 pub mod scores;
 pub mod survival;
 pub mod testing;
-#[cfg(test)]
-mod tests;
 
 pub use random::{Rng, weighted_position};
 // Released paths.

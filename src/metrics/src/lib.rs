@@ -10,6 +10,9 @@
 //! The crate is deterministic: it has no clock, thread, file, socket or environment. Time is handed
 //! in, and what has to survive a crash is handed out as bytes.
 
+// A build of the whole workspace takes the unit tests from `tests/libraries`.
+#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer))))]
+
 mod analysis;
 mod collector;
 pub mod exposition;

@@ -14,6 +14,9 @@
 //! is harmless with check-quorum. Two features are off by default: lease reads, which trust clock
 //! rates, and relays, which route messages to a silent server through others.
 
+// A build of the whole workspace takes the unit tests from `tests/libraries`.
+#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer))))]
+
 pub mod advice;
 pub mod configuration;
 mod durable;

@@ -15,6 +15,9 @@
 //! carries out [`Effect`]s. The crate is deterministic: it has no clock, thread, file, socket or
 //! environment.
 
+// A build of the whole workspace takes the unit tests from `tests/libraries`.
+#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer))))]
+
 mod aspect;
 mod comparison;
 mod effect;

@@ -7,6 +7,9 @@
 //! Every parameter is named once, in [`Configuration::walk`]: unit, range, scale, default and
 //! effect.
 
+// A build of the whole workspace takes the unit tests from `tests/libraries`.
+#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer))))]
+
 pub mod balancing;
 mod beliefs;
 pub mod breaker;

@@ -11,8 +11,6 @@
 //! The crate has no clock: the caller hands in one that gives CPU seconds, and a constant clock
 //! where time does not matter.
 
-#[cfg(test)]
-mod others;
 mod peers;
 mod runs;
 
@@ -280,17 +278,6 @@ fn row(
 mod tests {
     use super::*;
 
-    fn check(row: &Row) {
-        assert!(
-            row.reaches_goal(),
-            "{} {:?}: {} instead of {}",
-            row.problem,
-            row.measure,
-            row.median,
-            row.goal
-        );
-    }
-
     #[test]
     fn the_best_of_the_others_is_named_in_either_direction() {
         let row = |measure, problem: &[Peer]| Row {
@@ -312,69 +299,5 @@ mod tests {
         );
         let hardest = peers::single(Continuous { function: Function::Rosenbrock, variables: 30 });
         assert_eq!(row(Measure::Error, hardest).best_peer().unwrap().name, "cmaes-rs");
-    }
-
-    #[test]
-    fn time_is_told_both_ways_round() {
-        let mut now = 0.0;
-        // Two looks at the clock per run of 25,000 evaluations.
-        let mut clock = || {
-            now += 0.05;
-            now
-        };
-        let [quality, spread, micros, rate] = zdt_one(3, &mut clock);
-        assert!(
-            (micros.median - 2.0).abs() < 1e-6 && (rate.median - 500e3).abs() < 1.0,
-            "{micros:?} {rate:?}"
-        );
-        assert!(!micros.reaches_goal() && !rate.reaches_goal());
-        assert_eq!(spread.median, quality.quartiles[1] - quality.quartiles[0]);
-    }
-
-    #[test]
-    fn quartiles_on_zdt1_lie_close() {
-        let [quality, spread, _, _] = zdt_one(5, &mut || 0.0);
-        check(&quality);
-        check(&spread);
-    }
-
-    #[test]
-    fn nsga2_reaches_its_goals_on_the_other_zdt_problems() {
-        for problem in [Zdt::Two, Zdt::Three, Zdt::Four, Zdt::Six] {
-            check(&zdt(problem, 5, &mut || 0.0));
-        }
-    }
-
-    #[test]
-    fn nsga3_reaches_its_targets() {
-        dtlz2(5, &mut || 0.0).iter().for_each(check);
-    }
-
-    #[test]
-    fn the_default_portfolio_solves_every_function() {
-        for variables in [10, 30] {
-            for function in
-                [Function::Sphere, Function::Rosenbrock, Function::Rastrigin, Function::Ackley]
-            {
-                check(&single(
-                    Continuous { function, variables },
-                    if variables == 10 { 3 } else { 1 },
-                    &mut || 0.0,
-                ));
-            }
-        }
-    }
-
-    #[test]
-    fn switches_are_set_and_knapsacks_packed() {
-        check(&one_max(11, &mut || 0.0));
-        check(&knapsack(3, &mut || 0.0));
-    }
-
-    #[test]
-    fn nsga2_finds_all_pieces_of_zdt3() {
-        for seed in 0..3 {
-            assert_eq!(runs::zdt3_pieces(Seed(seed)), 5, "seed {seed}");
-        }
     }
 }

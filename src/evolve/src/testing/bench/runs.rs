@@ -14,7 +14,7 @@ use crate::testing::problems::fronts;
 use crate::testing::problems::zdt::Zdt;
 
 /// Drives an algorithm for so many evaluations; gives CPU seconds per evaluation.
-pub(super) fn drive<A: Algorithm<Genome = P::Genome>, P: Problem>(
+fn drive<A: Algorithm<Genome = P::Genome>, P: Problem>(
     algorithm: &mut A,
     problem: &P,
     evaluations: usize,
@@ -34,7 +34,7 @@ pub(super) fn drive<A: Algorithm<Genome = P::Genome>, P: Problem>(
 }
 
 /// Objectives of the front of a population, row by row.
-pub(super) fn front<A: Algorithm>(algorithm: &A) -> Vec<f64> {
+fn front<A: Algorithm>(algorithm: &A) -> Vec<f64> {
     let population = algorithm.population();
     population
         .front()
@@ -44,7 +44,7 @@ pub(super) fn front<A: Algorithm>(algorithm: &A) -> Vec<f64> {
 }
 
 /// Evaluations of a run on ZDT, and its population.
-pub(super) const ZDT: (usize, usize) = (25_000, 100);
+const ZDT: (usize, usize) = (25_000, 100);
 
 pub(super) fn zdt(problem: Zdt, seed: Seed, clock: &mut dyn FnMut() -> f64) -> Sample {
     let mut algorithm = standard::nsga2(problem.bounds(), standard::generational(ZDT.1, 2), seed);
@@ -53,7 +53,7 @@ pub(super) fn zdt(problem: Zdt, seed: Seed, clock: &mut dyn FnMut() -> f64) -> S
 }
 
 /// Evaluations of a run on DTLZ2, its population, and the divisions of its directions.
-pub(super) const DTLZ2: (usize, usize, usize) = (23_000, 92, 12);
+const DTLZ2: (usize, usize, usize) = (23_000, 92, 12);
 
 pub(super) fn dtlz2(seed: Seed, clock: &mut dyn FnMut() -> f64) -> [Sample; 2] {
     let problem = Dtlz::new(2, 3).expect("DTLZ2 exists");
@@ -102,12 +102,4 @@ pub(super) fn knapsack(items: usize, seed: Seed, clock: &mut dyn FnMut() -> f64)
     let population = algorithm.population();
     let best = population.best().and_then(|row| problem.gap(&population.genomes[row]));
     (best.unwrap_or(1.0), seconds)
-}
-
-#[cfg(test)]
-pub(super) fn zdt3_pieces(seed: Seed) -> usize {
-    let mut algorithm =
-        standard::nsga2(Zdt::Three.bounds(), standard::generational(ZDT.1, 2), seed);
-    drive(&mut algorithm, &Zdt::Three, ZDT.0, &mut || 0.0);
-    fronts::zdt3_pieces_found(&front(&algorithm))
 }

@@ -6,14 +6,13 @@
 //! search seeds, finalists meet validation seeds, and the chosen one meets held-out seeds beside
 //! the default.
 
+use hms_evolve::Rng;
+use hms_evolve::algorithms::{Algorithm, standard};
+use hms_evolve::genome::Bounds;
+use hms_evolve::noise::seeds::{Decision, Role, SeedPlan, Seeds};
+use hms_evolve::proof::bootstrap::{Bootstrap, Interval};
+use hms_evolve::scores::Measured;
 use hms_machine::{Purpose, Seed, Streams};
-
-use crate::algorithms::{Algorithm, standard};
-use crate::genome::Bounds;
-use crate::noise::seeds::{Decision, Role, SeedPlan, Seeds};
-use crate::proof::bootstrap::{Bootstrap, Interval};
-use crate::random::Rng;
-use crate::scores::Measured;
 
 const COMMON: Purpose = Purpose::named("evolve/claims/common");
 const OWN: Purpose = Purpose::named("evolve/claims/own");

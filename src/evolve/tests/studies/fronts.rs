@@ -1,17 +1,17 @@
 //! Searches of problems on which no setting was tuned, beside their true fronts and published
 //! figures.
 
+use hms_evolve::algorithms::{Algorithm, Decomposition, RandomSearch, Scalarization, standard};
+use hms_evolve::indicators::hypervolume::hypervolume;
+use hms_evolve::indicators::igd;
+use hms_evolve::run::Problem;
+use hms_evolve::survival::directions::das_dennis;
+use hms_evolve::testing::problems::dtlz::Dtlz;
+use hms_evolve::testing::problems::fronts;
+use hms_evolve::testing::problems::wfg::Wfg;
 use hms_machine::Seed;
 
 use super::untuned::{drive, front};
-use crate::algorithms::{Algorithm, Decomposition, RandomSearch, Scalarization, standard};
-use crate::indicators::hypervolume::hypervolume;
-use crate::indicators::igd;
-use crate::run::Problem;
-use crate::survival::directions::das_dennis;
-use crate::testing::problems::dtlz::Dtlz;
-use crate::testing::problems::fronts;
-use crate::testing::problems::wfg::Wfg;
 
 /// The front that an algorithm finds, row by row.
 fn found<A: Algorithm<Genome = P::Genome>, P: Problem>(

@@ -1,23 +1,22 @@
 //! Named algorithms for one objective beside published quality.
 //!
-//! By the definitions of [`crate::testing::bench`]: 2,000 evaluations per variable, the error of
+//! By the definitions of [`hms_evolve::testing::bench`]: 2,000 evaluations per variable, the error of
 //! the best that was evaluated, medians over seeds. What stands in the tables is what another
 //! library reached with an algorithm of the same kind (`testing/bench/peers.rs`); a median may be
 //! worse by the factor that the test names, since so few seeds scatter.
 
 use std::fmt::Write;
 
-use hms_machine::Seed;
-
-use crate::algorithms::{
+use hms_evolve::algorithms::{
     Algorithm, CoordinateSearch, CovarianceAdaptation, Evolution, EvolutionStrategy, Pacing,
     Restarts, Settings, SuccessHistory, standard,
 };
-use crate::genome::{Bounds, Reals};
-use crate::operators::selection::Tournament;
-use crate::scores::Measured;
-use crate::survival::Elitist;
-use crate::testing::problems::continuous::{Continuous, Function};
+use hms_evolve::genome::{Bounds, Reals};
+use hms_evolve::operators::selection::Tournament;
+use hms_evolve::scores::Measured;
+use hms_evolve::survival::Elitist;
+use hms_evolve::testing::problems::continuous::{Continuous, Function};
+use hms_machine::Seed;
 
 /// A function in so many dimensions, and the error that another library reached.
 type Figure = (Function, usize, f64);

@@ -1,18 +1,27 @@
 //! The other named algorithms for several objectives beside published quality, by the definitions
-//! of the table: the figures are pymoo's, in `peers.rs`.
+//! of the table: the figures are pymoo's, in `testing/bench/peers.rs`.
 
+use hms_evolve::algorithms::{Algorithm, Decomposition, Scalarization, standard};
+use hms_evolve::genome::Bounds;
+use hms_evolve::indicators::hypervolume::hypervolume;
+use hms_evolve::indicators::igd;
+use hms_evolve::survival::directions::das_dennis;
+use hms_evolve::testing::bench::{self, Peer};
+use hms_evolve::testing::problems::dtlz::Dtlz;
+use hms_evolve::testing::problems::fronts;
+use hms_evolve::testing::problems::zdt::Zdt;
 use hms_machine::Seed;
 
-use super::runs::{DTLZ2, ZDT, drive, front};
-use super::{Peer, peers};
-use crate::algorithms::{Algorithm, Decomposition, Scalarization, standard};
-use crate::genome::Bounds;
-use crate::indicators::hypervolume::hypervolume;
-use crate::indicators::igd;
-use crate::survival::directions::das_dennis;
-use crate::testing::problems::dtlz::Dtlz;
-use crate::testing::problems::fronts;
-use crate::testing::problems::zdt::Zdt;
+use super::untuned::{drive, front};
+
+/// Evaluations of a run on ZDT, and its population.
+pub(super) const ZDT: (usize, usize) = (25_000, 100);
+
+/// Evaluations of a run on DTLZ2.
+const DTLZ2_EVALUATIONS: usize = 23_000;
+
+/// Divisions that give 91 directions in three objectives.
+const DIVISIONS: usize = 12;
 
 /// What the seeds of an algorithm reach on a problem: the median hypervolume, and the fewest pieces
 /// of ZDT3's front that a seed finds.
@@ -23,7 +32,7 @@ fn reached<A: Algorithm<Genome = Vec<f64>>>(
     let fronts: Vec<Vec<f64>> = (0..3)
         .map(|seed| {
             let mut algorithm = make(problem.bounds(), Seed(seed));
-            drive(&mut algorithm, &problem, ZDT.0, &mut || 0.0);
+            drive(&mut algorithm, &problem, ZDT.0);
             front(&algorithm)
         })
         .collect();
@@ -41,7 +50,8 @@ fn check<A: Algorithm<Genome = Vec<f64>>>(peer: &str, make: impl Fn(Bounds, Seed
     for problem in Zdt::ALL {
         let figure = |peers: &[Peer]| peers.iter().find(|other| other.name == peer).unwrap().value;
         let (volume, pieces) = reached(problem, &make);
-        let least = figure(peers::zdt(problem)) * if problem == Zdt::Four { 0.995 } else { 1.0 };
+        let peers = bench::zdt(problem, 1, &mut || 0.0).peers;
+        let least = figure(&peers) * if problem == Zdt::Four { 0.995 } else { 1.0 };
         assert!(volume >= least, "{}: {volume}, {peer} {least}", problem.name());
         assert!(problem != Zdt::Three || pieces == 5, "{pieces} pieces");
     }
@@ -93,13 +103,13 @@ fn decomposition_reaches_the_targets_of_dtlz2() {
         .map(|seed| {
             let mut algorithm = Decomposition::new(
                 problem.bounds(),
-                das_dennis(3, DTLZ2.2),
+                das_dennis(3, DIVISIONS),
                 20,
                 scalarization,
                 Seed(seed),
             );
-            drive(&mut algorithm, &problem, DTLZ2.0, &mut || 0.0);
-            igd(&front(&algorithm), &fronts::sphere(3, DTLZ2.2), 3)
+            drive(&mut algorithm, &problem, DTLZ2_EVALUATIONS);
+            igd(&front(&algorithm), &fronts::sphere(3, DIVISIONS), 3)
         })
         .collect();
     distances.sort_by(f64::total_cmp);

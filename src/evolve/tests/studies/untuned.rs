@@ -1,24 +1,25 @@
 //! Problems on which no setting was tuned: every kind of genome, constraints, shapes other than
 //! ZDT's.
 
+use hms_evolve::algorithms::{Algorithm, Evolution, RandomSearch, Settings, standard};
+use hms_evolve::genome::record::{Condition, Domain, Gene, Record, Scale, Value};
+use hms_evolve::genome::{Lists, Space, Subsets};
+use hms_evolve::indicators::hypervolume::hypervolume;
+use hms_evolve::operators::constraint::Handling;
+use hms_evolve::operators::crossover::{
+    EdgeRecombination, SubsetExchange, SubtreeExchange, Uniform,
+};
+use hms_evolve::operators::mutation::{Inversion, ListEdit, Reset, SubsetSwap, SubtreeReplacement};
+use hms_evolve::operators::selection::Tournament;
+use hms_evolve::operators::{Changes, Pipeline, RecordMutation};
+use hms_evolve::run::{Evaluation, Problem};
+use hms_evolve::scores::Measured;
+use hms_evolve::survival::{Elitist, Generational};
+use hms_evolve::testing::problems::mw::Mw;
+use hms_evolve::testing::problems::regression::Quartic;
+use hms_evolve::testing::problems::tour::Tour;
+use hms_evolve::testing::problems::wfg::Wfg;
 use hms_machine::Seed;
-
-use crate::algorithms::{Algorithm, Evolution, RandomSearch, Settings, standard};
-use crate::genome::record::{Condition, Domain, Gene, Record, Scale, Value};
-use crate::genome::{Lists, Space, Subsets};
-use crate::indicators::hypervolume::hypervolume;
-use crate::operators::constraint::Handling;
-use crate::operators::crossover::{EdgeRecombination, SubsetExchange, SubtreeExchange, Uniform};
-use crate::operators::mutation::{Inversion, ListEdit, Reset, SubsetSwap, SubtreeReplacement};
-use crate::operators::selection::Tournament;
-use crate::operators::{Changes, Pipeline, RecordMutation};
-use crate::run::{Evaluation, Problem};
-use crate::scores::Measured;
-use crate::survival::{Elitist, Generational};
-use crate::testing::problems::mw::Mw;
-use crate::testing::problems::regression::Quartic;
-use crate::testing::problems::tour::Tour;
-use crate::testing::problems::wfg::Wfg;
 
 pub(super) fn drive<A: Algorithm<Genome = P::Genome>, P: Problem>(
     algorithm: &mut A,
@@ -112,11 +113,11 @@ fn a_subset_and_a_list_are_found() {
     };
     assert_eq!(best_of(&mut algorithm, off, 6_000), 0.0);
 
-    let letters = crate::genome::Categories::new(vec![4]).unwrap();
+    let letters = hms_evolve::genome::Categories::new(vec![4]).unwrap();
     let space = Lists::new(letters, 0, 20).unwrap();
     let variation = Pipeline {
         crossover_rate: 0.5,
-        crossover: crate::operators::crossover::Splice,
+        crossover: hms_evolve::operators::crossover::Splice,
         mutation: ListEdit { element: Reset { rate: 1.0 } },
     };
     let mut algorithm =
