@@ -14,6 +14,7 @@ pub mod figures;
 pub mod pages;
 pub mod palette;
 pub mod panels;
+#[cfg(feature = "window")]
 pub mod program;
 pub mod theme;
 pub mod view;

@@ -20,6 +20,8 @@ mod risks;
 mod steps;
 mod travel;
 mod trials;
+#[cfg(feature = "window")]
+mod window;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -205,13 +207,21 @@ impl App {
         App::with(options, Kept::default())
     }
 
-    /// An app with the settings of the last start.
-    pub fn restored(options: Options, storage: Option<&dyn eframe::Storage>) -> App {
+    /// An app with the settings that [`App::saved`] gave, unless they cannot be read.
+    pub fn from_saved(options: Options, saved: Option<&str>) -> App {
         // Screenshots must not depend on the user's settings.
-        let kept = storage
+        let kept = saved
             .filter(|_| options.screenshot.is_none())
-            .and_then(|storage| eframe::get_value(storage, eframe::APP_KEY));
+            .and_then(|saved| ron::from_str(saved).ok());
         App::with(options, kept.unwrap_or_default())
+    }
+
+    /// The settings for the next start, as text. An app that takes a screenshot saves none.
+    pub fn saved(&self) -> Option<String> {
+        if self.options.screenshot.is_some() {
+            return None;
+        }
+        ron::to_string(&self.kept()).ok()
     }
 
     fn with(options: Options, kept: Kept) -> App {
@@ -303,26 +313,5 @@ impl App {
     /// Whether any job is in progress.
     pub fn is_busy(&self) -> bool {
         self.workers.is_busy() || self.simulate.is_some()
-    }
-}
-
-impl eframe::App for App {
-    fn ui(&mut self, ui: &mut egui::Ui, _frame: &mut eframe::Frame) {
-        self.frame(ui);
-    }
-
-    /// What panels do not cover has the colour of the theme.
-    fn clear_color(&self, visuals: &egui::Visuals) -> [f32; 4] {
-        visuals.panel_fill.to_normalized_gamma_f32()
-    }
-
-    fn auto_save_interval(&self) -> std::time::Duration {
-        AUTO_SAVE
-    }
-
-    fn save(&mut self, storage: &mut dyn eframe::Storage) {
-        if self.options.screenshot.is_none() {
-            eframe::set_value(storage, eframe::APP_KEY, &self.kept());
-        }
     }
 }

@@ -16,7 +16,6 @@ use tempfile::TempDir;
 
 use crate::bench::{Bench, SCENARIO, bench_with, click, folder, new_user, press, settle, until};
 use crate::dropped::drop_on;
-use crate::pictures::picture;
 
 /// The page with the small scenario, and a changed form.
 fn form(change: impl FnOnce(&mut Design)) -> (TempDir, Bench) {
@@ -32,7 +31,7 @@ fn form(change: impl FnOnce(&mut Design)) -> (TempDir, Bench) {
     (guard, bench)
 }
 
-fn names_of_curves(bench: &Bench) -> Vec<String> {
+pub(crate) fn names_of_curves(bench: &Bench) -> Vec<String> {
     let view = &bench.state().view;
     assert!(!view.experiments.charts.is_empty(), "{:?}", view.messages);
     view.experiments.charts[0].chart.curves.iter().map(|curve| curve.name.clone()).collect()
@@ -47,19 +46,6 @@ fn assert_plots_as_the_command(bench: &Bench, folder: &Path) {
     );
     assert!(!shown.is_empty(), "{:?}", bench.state().view.messages);
     assert_eq!(format!("{shown:?}"), format!("{of_command:?}"));
-}
-
-#[test]
-#[ignore = "long, and needs Mesa's Vulkan renderer"]
-fn three_clicks_plot_a_comparison_of_detectors() {
-    let (_folder, mut bench) = new_user();
-    settle(&mut bench);
-    for label in ["Self-healing", "Experiments", "Run"] {
-        click(&mut bench, label);
-    }
-    assert_eq!(names_of_curves(&bench), ["phi accrual", "timeout", "SWIM"]);
-    bench.state_mut().view.plan.trial_time = None;
-    picture(&mut bench, "experiments");
 }
 
 #[test]

@@ -11,36 +11,9 @@ use hms_gui::view::graph::Selection;
 use crate::bench::{Bench, click, limit_trials, new_user, settle};
 use crate::dropped::drop_on;
 use crate::editing::enter;
-use crate::paths::{HAPROXY, compare_picture, traces};
+use crate::paths::{HAPROXY, traces};
 
-const NAMES: &str = "gateway order travel admin-order admin-route order-other order-history \
-    payment inside-payment travel-plan travel-search route route-plan admin-user admin-travel user \
-    auth station train seat price config contacts food food-map consign consign-price cancel \
-    rebook notification";
-
-/// One request a second through a tree of 30 services, as Zipkin has them.
-fn thirty_services() -> String {
-    let mut spans = Vec::new();
-    for request in 1..=100_u64 {
-        for (service, name) in (0_u64..).zip(NAMES.split_whitespace()) {
-            let depth = u64::from((3 * service + 1).ilog(4));
-            let id = |service: u64| format!("{:016x}", 100 * request + service);
-            spans.push(serde_json::json!({
-                "traceId": id(0),
-                "id": id(service),
-                "parentId": service.checked_sub(1).map(|before| id(before / 4)),
-                "kind": "SERVER",
-                "name": if name.contains("payment") { "POST /pay" } else { "GET /items" },
-                "timestamp": 1_700_000_000_000_000 + request * 1_000_000 + depth * 5_000,
-                "duration": (4 - depth) * (12_000 + request * 7_919 % 6_000),
-                "localEndpoint": { "serviceName": format!("acme-prod-{name}-service") },
-            }));
-        }
-    }
-    serde_json::Value::from(spans).to_string()
-}
-
-fn imported(files: &[(&str, &str)]) -> (tempfile::TempDir, Bench) {
+pub(crate) fn imported(files: &[(&str, &str)]) -> (tempfile::TempDir, Bench) {
     let (folder, mut bench) = new_user();
     let mut paths = Vec::new();
     for (name, text) in files {
@@ -156,16 +129,4 @@ fn a_single_replica_is_a_weak_point_that_leads_to_its_field() {
     bench.get_by_label_contains("store has one replica");
     click(&mut bench, "Edit store");
     bench.get_by_role_and_label(Role::TextInput, "Replicas");
-}
-
-#[test]
-#[ignore = "needs Mesa's Vulkan renderer"]
-fn thirty_services_at_one_request_a_second_look_like_their_pictures() {
-    let (_folder, mut bench) = imported(&[("tickets.json", &thirty_services())]);
-    click(&mut bench, "Service acme-prod-order-service");
-    compare_picture(&mut bench, "imported_model");
-    for button in ["Back to the whole system", "Simulate"] {
-        click(&mut bench, button);
-    }
-    compare_picture(&mut bench, "imported_run");
 }

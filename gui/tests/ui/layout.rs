@@ -1,7 +1,6 @@
 //! Panels that are closed and split stay so at the next start, come back when they are asked for,
 //! and are put back together.
 
-use eframe::App as _;
 use egui::{Pos2, pos2, vec2};
 use egui_kittest::kittest::Queryable;
 use hms_gui::app::{App, Options};
@@ -9,16 +8,14 @@ use hms_gui::command::Command;
 use hms_gui::panels::Panel;
 
 use crate::bench::{Bench, bench};
-use crate::kept::Drawer;
 
 const NO_RUN: &str = "No run to show. Run a scenario, or open a results folder (Ctrl+O).";
 const COMPARE: &str = "No run to compare. Run a scenario twice, with other stacks or seeds, or fork one in Time travel.";
 
 /// The app as it was left, in a window of its own.
 fn restart(bench: &mut Bench) -> Bench {
-    let mut drawer = Drawer::default();
-    bench.state_mut().save(&mut drawer);
-    let mut app = App::restored(Options::default(), Some(&drawer));
+    let saved = bench.state().saved().expect("it takes no screenshot");
+    let mut app = App::from_saved(Options::default(), Some(&saved));
     app.want(Command::Go(hms_gui::view::page::Page::Inspect));
     let mut again = egui_kittest::Harness::builder()
         .with_size([1280.0, 800.0])

@@ -1,6 +1,5 @@
 //! The end of the app: nothing is lost without a question, and recent runs are there again.
 
-use eframe::App as _;
 use egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
 use hms_gui::app::{App, Options};
@@ -8,7 +7,6 @@ use hms_gui::command::Command;
 use hms_gui::panels::Panel;
 
 use crate::bench::{ran, until};
-use crate::kept::Drawer;
 
 #[test]
 fn quitting_asks_when_a_fork_would_be_lost_and_staying_loses_nothing() {
@@ -37,9 +35,8 @@ fn quitting_asks_nothing_when_everything_can_be_had_again() {
 fn a_recent_run_is_had_again_after_a_restart_as_it_was() {
     let mut bench = ran(Panel::Live);
     let hash = bench.state().view.run().unwrap().chronicle.hash.clone();
-    let mut drawer = Drawer::default();
-    bench.state_mut().save(&mut drawer);
-    let app = App::restored(Options::default(), Some(&drawer));
+    let saved = bench.state().saved().expect("it takes no screenshot");
+    let app = App::from_saved(Options::default(), Some(&saved));
     let mut again = egui_kittest::Harness::builder()
         .with_size([1280.0, 800.0])
         .build_ui_state(|ui, app: &mut App| app.frame(ui), app);

@@ -22,10 +22,11 @@ mod optimize;
 mod panels;
 mod parameters;
 mod paths;
+#[cfg(feature = "pictures")]
 mod pictures;
 mod recovery;
 mod replay;
 mod risks;
 mod scenario_form;
-mod themes;
+#[cfg(feature = "pictures")]
 mod window;

@@ -1,8 +1,5 @@
 //! The Optimize page with HMS's own stack: its form, its front, its changes and its export.
 
-use std::path::Path;
-
-use eframe::App as _;
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
 use hms_gui::app::{App, Options};
@@ -13,9 +10,8 @@ use hms_search::RESULT_FILE;
 use hms_search::folder::{StoredResult, with_overrides};
 
 use crate::bench::{Bench, click, limit_trials, new_user, press, settle, until, window};
-use crate::pictures::picture;
 
-fn self_healing() -> (tempfile::TempDir, Bench) {
+pub(crate) fn self_healing() -> (tempfile::TempDir, Bench) {
     let (folder, mut bench) = new_user();
     settle(&mut bench);
     click(&mut bench, "Self-healing");
@@ -93,33 +89,6 @@ fn a_point_of_the_front_is_confirmed_without_a_change_and_then_run_and_exported(
 }
 
 #[test]
-#[ignore = "long, and needs Mesa's Vulkan renderer"]
-fn four_clicks_evolve_the_self_healing_cluster_and_explain_a_fault() {
-    let (_folder, mut bench) = self_healing();
-    click(&mut bench, "Start optimization");
-    bench.get_by_label_contains("the error rate from");
-    // It differs from machine to machine.
-    bench.state_mut().view.plan.trial_time = None;
-    picture(&mut bench, "optimize");
-    click(&mut bench, "Open one of: Host crashes");
-    bench.get_by_label_contains("A host crashes: users are served again after");
-    picture(&mut bench, "one_fault");
-
-    // The frames of README's recording: see `gui/record`.
-    let Some(folder) = std::env::var_os("HMS_PICTURES") else { return };
-    bench.state_mut().want(Command::ToggleTheme);
-    bench.get_by_label("Play").click_accesskit();
-    for frame in 0..33 {
-        bench.step();
-        bench
-            .render()
-            .unwrap()
-            .save(Path::new(&folder).join(format!("frame-{frame:02}.png")))
-            .unwrap();
-    }
-}
-
-#[test]
 fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
     let (folder, mut bench) = self_healing();
     bench.state_mut().view.request.genes = vec!["supervisor.probe_failures".to_owned()];
@@ -128,11 +97,10 @@ fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
     bench.get_by_label("Start optimization").click();
     until(&mut bench, "its first tables", |app| app.view.optimization.is_some());
     bench.get_by_label("Convergence chart");
-    let mut drawer = crate::kept::Drawer::default();
-    bench.state_mut().save(&mut drawer);
+    let saved = bench.state().saved().expect("it takes no screenshot");
     click(&mut bench, "Stop");
 
-    let mut bench = window(App::restored(Options::default(), Some(&drawer)));
+    let mut bench = window(App::from_saved(Options::default(), Some(&saved)));
     settle(&mut bench);
     for label in ["Draw a system", "HMS", "self-healing optimization  ·  not finished"] {
         click(&mut bench, label);

@@ -5,7 +5,6 @@ use std::fs;
 use std::path::Path;
 
 use egui::accesskit::Role;
-use egui::vec2;
 use egui_kittest::kittest::Queryable;
 use hms_gui::command::Command;
 use hms_gui::view::page::Page;
@@ -16,7 +15,6 @@ use hms_search::{SearchPlan, percent};
 
 use crate::bench::{Bench, click, limit_trials, new_user, press, settle};
 use crate::dropped::drop_on;
-use crate::pictures::picture;
 
 pub(crate) const HAPROXY: &str = "defaults
     mode http
@@ -51,35 +49,14 @@ pub(crate) fn traces() -> String {
     format!("[{}]", &spans[1..])
 }
 
-/// Compares the page with its stored picture, and writes it at both sizes into `HMS_PICTURES`.
-pub(crate) fn compare_picture(bench: &mut Bench, name: &str) {
-    picture(bench, name);
-    let Some(folder) = std::env::var_os("HMS_PICTURES") else { return };
-    for size in [vec2(2_560.0, 1_440.0), vec2(1_280.0, 720.0)] {
-        bench.set_size(size);
-        for theme in ["dark", "light"] {
-            bench.run_steps(4);
-            let file = Path::new(&folder).join(format!("{name}-{theme}-{}.png", size.x));
-            bench.render().expect("it has a renderer").save(file).expect("the folder exists");
-            bench.state_mut().want(Command::ToggleTheme);
-        }
-    }
-}
-
 #[test]
 fn three_clicks_optimize_the_retry_storm_and_give_the_figures_of_the_command() {
     optimize_the_retry_storm(|_, _| {});
 }
 
-#[test]
-#[ignore = "needs Mesa's Vulkan renderer"]
-fn every_page_looks_like_its_picture() {
-    optimize_the_retry_storm(compare_picture);
-}
-
 /// Clicks through all pages, and calls `look` on each.
 #[expect(clippy::unwrap_used, reason = "a test's helper fails its test")]
-fn optimize_the_retry_storm(look: fn(&mut Bench, &str)) {
+pub(crate) fn optimize_the_retry_storm(look: fn(&mut Bench, &str)) {
     let (folder, mut bench) = new_user();
     settle(&mut bench);
     look(&mut bench, "start");

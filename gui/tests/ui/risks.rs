@@ -9,7 +9,6 @@ use hms_gui::view::page::Page;
 
 use crate::bench::{Bench, click, new_user, settle, until};
 use crate::dropped::drop_on;
-use crate::paths::compare_picture;
 
 /// Services that call each other in a chain, each with its replicas.
 fn manifests(services: &[(&str, u32)]) -> String {
@@ -35,7 +34,7 @@ fn reviewed(bench: &mut Bench, files: usize) {
 }
 
 /// Imports one version, looks at its risks, and drops the other.
-fn review(before: &[(&str, u32)], after: &[(&str, u32)]) -> (tempfile::TempDir, Bench) {
+pub(crate) fn review(before: &[(&str, u32)], after: &[(&str, u32)]) -> (tempfile::TempDir, Bench) {
     let (folder, mut bench) = new_user();
     let files = [folder.path().join("shop.yaml")];
     fs::write(&files[0], manifests(before)).expect("the folder exists");
@@ -63,16 +62,6 @@ fn files_that_are_dropped_on_the_risks_are_reviewed_and_leave_the_model_alone() 
     click(&mut bench, "Services");
     settle(&mut bench);
     assert!(bench.query_by_label("Findings").is_none());
-}
-
-#[test]
-#[ignore = "needs Mesa's Vulkan renderer"]
-fn picture_of_a_review() {
-    let (_folder, mut bench) = review(
-        &[("frontend", 2), ("checkout", 3), ("orders", 3)],
-        &[("frontend", 4), ("checkout", 3), ("orders", 1)],
-    );
-    compare_picture(&mut bench, "risks");
 }
 
 #[test]

@@ -1,8 +1,12 @@
 //! The real program in a real window, on a display that exists in memory only: it runs a scenario,
 //! shows the result, takes its own picture, and ends.
 
+use std::collections::BTreeMap;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
+
+use eframe::{App as _, Storage};
+use hms_gui::app::{App, Options};
 
 use crate::bench::{SCENARIO, folder};
 
@@ -76,7 +80,7 @@ fn w3_the_program_runs_a_scenario_and_its_window_shows_the_result() {
             program.kill().unwrap();
             panic!("the window was not done in three minutes");
         }
-        std::thread::yield_now();
+        std::thread::sleep(Duration::from_millis(20));
     };
     let mut stderr = String::new();
     std::io::Read::read_to_string(&mut program.stderr.take().unwrap(), &mut stderr).unwrap();
@@ -192,4 +196,33 @@ fn another_program_reads_what_the_window_has_copied() {
     program.kill().unwrap();
     program.wait().unwrap();
     assert_eq!(String::from_utf8_lossy(&clipboard), "hms run small.toml --seed 1");
+}
+
+/// What eframe keeps in a file.
+#[derive(Default)]
+struct Drawer(BTreeMap<String, String>);
+
+impl Storage for Drawer {
+    fn get_string(&self, key: &str) -> Option<String> {
+        self.0.get(key).cloned()
+    }
+
+    fn set_string(&mut self, key: &str, value: String) {
+        self.0.insert(key.to_owned(), value);
+    }
+
+    fn remove_string(&mut self, key: &str) {
+        self.0.remove(key);
+    }
+
+    fn flush(&mut self) {}
+}
+
+#[test]
+fn the_storage_of_the_window_keeps_the_settings() {
+    let mut app = App::new(Options::default());
+    app.view.drafts.seed = 77;
+    let mut drawer = Drawer::default();
+    app.save(&mut drawer);
+    assert_eq!(App::restored(Options::default(), Some(&drawer)).view.drafts.seed, 77);
 }

@@ -1,5 +1,8 @@
 //! A picture of each panel in both themes, compared with the one that was looked at.
 
+mod pages;
+mod themes;
+
 use egui_kittest::SnapshotOptions;
 use egui_kittest::kittest::Queryable;
 use egui_kittest::wgpu::{create_render_state, default_wgpu_setup};
@@ -22,7 +25,7 @@ fn assert_reference_renderer() {
 /// Size of the window for panels of which the usual one shows a part.
 const LARGE: egui::Vec2 = egui::vec2(1_600.0, 1_200.0);
 
-pub(crate) fn picture(bench: &mut Bench, name: &str) {
+fn picture(bench: &mut Bench, name: &str) {
     assert_reference_renderer();
     // Times that the run took differ from machine to machine.
     bench.state_mut().view.messages.clear();

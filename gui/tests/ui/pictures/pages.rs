@@ -1,0 +1,125 @@
+//! Pictures of the pages, taken along the paths that the other tests click through.
+
+use std::path::Path;
+
+use egui::vec2;
+use egui_kittest::kittest::Queryable;
+use hms_gui::command::Command;
+
+use super::picture;
+use crate::bench::{Bench, click, new_user, settle};
+use crate::experiments::names_of_curves;
+use crate::imported::imported;
+use crate::optimize::self_healing;
+use crate::paths::optimize_the_retry_storm;
+use crate::risks::review;
+
+/// Compares the page with its stored picture, and writes it at both sizes into `HMS_PICTURES`.
+fn compare_picture(bench: &mut Bench, name: &str) {
+    picture(bench, name);
+    let Some(folder) = std::env::var_os("HMS_PICTURES") else { return };
+    for size in [vec2(2_560.0, 1_440.0), vec2(1_280.0, 720.0)] {
+        bench.set_size(size);
+        for theme in ["dark", "light"] {
+            bench.run_steps(4);
+            let file = Path::new(&folder).join(format!("{name}-{theme}-{}.png", size.x));
+            bench.render().expect("it has a renderer").save(file).expect("the folder exists");
+            bench.state_mut().want(Command::ToggleTheme);
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
+fn every_page_looks_like_its_picture() {
+    optimize_the_retry_storm(compare_picture);
+}
+
+#[test]
+#[ignore = "long, and needs Mesa's Vulkan renderer"]
+fn four_clicks_evolve_the_self_healing_cluster_and_explain_a_fault() {
+    let (_folder, mut bench) = self_healing();
+    click(&mut bench, "Start optimization");
+    bench.get_by_label_contains("the error rate from");
+    // It differs from machine to machine.
+    bench.state_mut().view.plan.trial_time = None;
+    picture(&mut bench, "optimize");
+    click(&mut bench, "Open one of: Host crashes");
+    bench.get_by_label_contains("A host crashes: users are served again after");
+    picture(&mut bench, "one_fault");
+
+    // The frames of README's recording: see `gui/record`.
+    let Some(folder) = std::env::var_os("HMS_PICTURES") else { return };
+    bench.state_mut().want(Command::ToggleTheme);
+    bench.get_by_label("Play").click_accesskit();
+    for frame in 0..33 {
+        bench.step();
+        bench
+            .render()
+            .unwrap()
+            .save(Path::new(&folder).join(format!("frame-{frame:02}.png")))
+            .unwrap();
+    }
+}
+
+#[test]
+#[ignore = "long, and needs Mesa's Vulkan renderer"]
+fn three_clicks_plot_a_comparison_of_detectors() {
+    let (_folder, mut bench) = new_user();
+    settle(&mut bench);
+    for label in ["Self-healing", "Experiments", "Run"] {
+        click(&mut bench, label);
+    }
+    assert_eq!(names_of_curves(&bench), ["phi accrual", "timeout", "SWIM"]);
+    bench.state_mut().view.plan.trial_time = None;
+    picture(&mut bench, "experiments");
+}
+
+#[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
+fn picture_of_a_review() {
+    let (_folder, mut bench) = review(
+        &[("frontend", 2), ("checkout", 3), ("orders", 3)],
+        &[("frontend", 4), ("checkout", 3), ("orders", 1)],
+    );
+    compare_picture(&mut bench, "risks");
+}
+
+const NAMES: &str = "gateway order travel admin-order admin-route order-other order-history \
+    payment inside-payment travel-plan travel-search route route-plan admin-user admin-travel user \
+    auth station train seat price config contacts food food-map consign consign-price cancel \
+    rebook notification";
+
+/// One request a second through a tree of 30 services, as Zipkin has them.
+fn thirty_services() -> String {
+    let mut spans = Vec::new();
+    for request in 1..=100_u64 {
+        for (service, name) in (0_u64..).zip(NAMES.split_whitespace()) {
+            let depth = u64::from((3 * service + 1).ilog(4));
+            let id = |service: u64| format!("{:016x}", 100 * request + service);
+            spans.push(serde_json::json!({
+                "traceId": id(0),
+                "id": id(service),
+                "parentId": service.checked_sub(1).map(|before| id(before / 4)),
+                "kind": "SERVER",
+                "name": if name.contains("payment") { "POST /pay" } else { "GET /items" },
+                "timestamp": 1_700_000_000_000_000 + request * 1_000_000 + depth * 5_000,
+                "duration": (4 - depth) * (12_000 + request * 7_919 % 6_000),
+                "localEndpoint": { "serviceName": format!("acme-prod-{name}-service") },
+            }));
+        }
+    }
+    serde_json::Value::from(spans).to_string()
+}
+
+#[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
+fn thirty_services_at_one_request_a_second_look_like_their_pictures() {
+    let (_folder, mut bench) = imported(&[("tickets.json", &thirty_services())]);
+    click(&mut bench, "Service acme-prod-order-service");
+    compare_picture(&mut bench, "imported_model");
+    for button in ["Back to the whole system", "Simulate"] {
+        click(&mut bench, button);
+    }
+    compare_picture(&mut bench, "imported_run");
+}
