@@ -22,13 +22,22 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
+        id: python
         with:
           python-version: "3.11"
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile default --target x86_64-unknown-linux-musl
       - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cargo/registry
+            ~/.cache/hms-ci
+          key: ubuntu-24.04-${{ env.RUSTUP_TOOLCHAIN }}-${{ steps.python.outputs.python-version }}-${{ hashFiles('Cargo.*', '.ci/install', '**/requirements*.txt') }}
       - run: .ci/run ${LONG:+"$LONG"}
         env:
           LONG: ${{ (github.ref_type == 'tag' || github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--long' || '' }}
+      - name: Keep only dependencies and tools in the cache
+        run: CARGO_TARGET_DIR=~/.cache/hms-ci/target cargo clean --workspace
 
   release:
     if: github.ref_type == 'tag' || github.event_name == 'workflow_dispatch'
