@@ -83,6 +83,15 @@ fn nothing_is_left_to_do() {
 }
 
 #[test]
+fn only_the_crate_that_is_built_with_debug_assertions_has_any() {
+    let macros = ["assert!", "assert_eq!", "assert_ne!"].map(|name| format!("debug_{name}"));
+    for (path, text) in sources().iter().filter(|(path, _)| !path.starts_with("src/stack/")) {
+        let found = macros.iter().find(|name| text.contains(*name));
+        assert_eq!(found, None, "{path}: it would never run, so use `assert!`");
+    }
+}
+
+#[test]
 fn no_file_is_long_without_a_reason() {
     let long: Vec<_> = sources()
         .into_iter()

@@ -296,12 +296,16 @@ fn averaged(pixels: &[u8], width: u32, height: u32) -> Vec<u8> {
     let mut out = Vec::with_capacity(width * height * 3);
     for y in 0..height {
         for x in 0..width {
-            for channel in 0..3 {
-                let square = (0..side * side).map(|cell| {
-                    let (column, row) = (x * side + cell % side, y * side + cell / side);
-                    u32::from(pixels[(row * width * side + column) * 3 + channel])
-                });
-                out.push((square.sum::<u32>() / PNG_SCALE.pow(2)) as u8);
+            let mut sums = [0; 3];
+            for cell in 0..side * side {
+                let (column, row) = (x * side + cell % side, y * side + cell / side);
+                let at = (row * width * side + column) * 3;
+                sums[0] += u32::from(pixels[at]);
+                sums[1] += u32::from(pixels[at + 1]);
+                sums[2] += u32::from(pixels[at + 2]);
+            }
+            for sum in &sums {
+                out.push((*sum / (PNG_SCALE * PNG_SCALE)) as u8);
             }
         }
     }

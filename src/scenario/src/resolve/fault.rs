@@ -48,7 +48,7 @@ impl Resolver<'_> {
             _ => None,
         };
         let mut kind = self.kind(detail, place);
-        debug_assert_eq!(kind.facts().name, kind_name, "files and results name a kind alike");
+        assert_eq!(kind.facts().name, kind_name, "files and results name a kind alike");
         let scope = kind.facts().scope;
         let Rule { name, at, every, until, trace, r#for, target, group } = rule;
         if kind.is_instantaneous() && r#for.is_some() {
