@@ -6,6 +6,9 @@
 //! [`Machine`], [`Input`], [`Effect`], [`Context`]. The crate is deterministic: it has no clock,
 //! thread, file, socket or environment. [`mod@format`] writes numbers for people.
 
+// A build of the whole workspace takes the unit tests from `tests/libraries`.
+#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer))))]
+
 mod call;
 pub mod change;
 mod component;

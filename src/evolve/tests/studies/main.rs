@@ -4,9 +4,12 @@
 
 #![expect(clippy::unwrap_used, reason = "a test's helper fails its test")]
 
+mod changes;
 mod claims;
 mod fronts;
 mod goals;
+mod operators;
 mod others;
+mod portfolios;
 mod published;
 mod untuned;
