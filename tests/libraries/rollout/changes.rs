@@ -110,8 +110,8 @@ fn verdict(change: Change, number: u64) -> CanaryVerdict {
 
 /// How many of the changes are found to be worse, and how many sound; with the names of those that
 /// are neither or not as expected.
-fn judge_all(changes: &[(&str, Change)], first: u64) -> (u64, u64, Vec<String>) {
-    let each_kind = CASES / changes.len() as u64;
+fn judge_all(changes: &[(&str, Change)], first: u64, cases: u64) -> (u64, u64, Vec<String>) {
+    let each_kind = cases / changes.len() as u64;
     let (mut worse, mut sound, mut told) = (0, 0, Vec::new());
     for (kind, (name, change)) in changes.iter().enumerate() {
         for each in 0..each_kind {
@@ -124,17 +124,27 @@ fn judge_all(changes: &[(&str, Change)], first: u64) -> (u64, u64, Vec<String>) 
     (worse, sound, told)
 }
 
-#[test]
-fn every_bad_change_is_found_and_hardly_a_good_one_is_blamed() {
-    let (found, _, of_bad) = judge_all(&BAD, 0);
-    let (blamed, sound, of_good) = judge_all(&GOOD, 1_000);
+fn check_verdicts(cases: u64) {
+    let (found, _, of_bad) = judge_all(&BAD, 0, cases);
+    let (blamed, sound, of_good) = judge_all(&GOOD, 1_000, cases);
     let precision = found as f64 / (found + blamed) as f64;
-    let recall = found as f64 / CASES as f64;
-    println!("precision {precision:.4}, recall {recall:.4}, sound {sound} of {}", CASES);
+    let recall = found as f64 / cases as f64;
+    println!("precision {precision:.4}, recall {recall:.4}, sound {sound} of {cases}");
     let missed: Vec<_> = of_bad.iter().filter(|told| !told.contains(": worse")).collect();
     assert!(recall == 1.0, "{missed:#?}");
     let doubted: Vec<_> = of_good.iter().filter(|told| !told.ends_with(": sound")).collect();
-    assert!(precision >= 0.924 && sound as f64 >= 0.95 * CASES as f64, "{precision} {doubted:#?}");
+    assert!(precision >= 0.924 && sound as f64 >= 0.95 * cases as f64, "{precision} {doubted:#?}");
+}
+
+#[test]
+fn every_bad_change_is_found_and_hardly_a_good_one_is_blamed() {
+    check_verdicts(CASES / 5);
+}
+
+#[test]
+#[ignore = "long"]
+fn precision_and_recall_hold_for_three_hundred_changes() {
+    check_verdicts(CASES);
 }
 
 #[test]

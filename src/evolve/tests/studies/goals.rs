@@ -52,24 +52,19 @@ fn nsga2_reaches_its_goals_on_the_other_zdt_problems() {
     }
 }
 
-#[test]
-fn nsga3_reaches_its_targets() {
-    dtlz2(5, &mut || 0.0).iter().for_each(check);
+fn check_nsga3(seeds: u64) {
+    dtlz2(seeds, &mut || 0.0).iter().for_each(check);
 }
 
 #[test]
-fn the_default_portfolio_solves_every_function() {
-    for variables in [10, 30] {
-        for function in
-            [Function::Sphere, Function::Rosenbrock, Function::Rastrigin, Function::Ackley]
-        {
-            check(&single(
-                Continuous { function, variables },
-                if variables == 10 { 3 } else { 1 },
-                &mut || 0.0,
-            ));
-        }
-    }
+fn nsga3_reaches_its_targets() {
+    check_nsga3(1);
+}
+
+#[test]
+#[ignore = "long"]
+fn nsga3_reaches_its_targets_in_the_median_of_five_seeds() {
+    check_nsga3(5);
 }
 
 #[test]
@@ -85,5 +80,23 @@ fn nsga2_finds_all_pieces_of_zdt3() {
             standard::nsga2(Zdt::Three.bounds(), standard::generational(ZDT.1, 2), Seed(seed));
         drive(&mut algorithm, &Zdt::Three, ZDT.0);
         assert_eq!(fronts::zdt3_pieces_found(&front(&algorithm)), 5, "seed {seed}");
+    }
+}
+
+fn check_portfolio(variables: usize, seeds: u64) {
+    for function in [Function::Sphere, Function::Rosenbrock, Function::Rastrigin, Function::Ackley]
+    {
+        check(&single(Continuous { function, variables }, seeds, &mut || 0.0));
+    }
+
+    #[test]
+    fn the_default_portfolio_solves_every_function() {
+        check_portfolio(10, 3);
+    }
+
+    #[test]
+    #[ignore = "long"]
+    fn the_default_portfolio_solves_every_function_in_thirty_dimensions() {
+        check_portfolio(30, 1);
     }
 }

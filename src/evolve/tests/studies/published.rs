@@ -160,14 +160,32 @@ const STRATEGIES: [Figure; 6] = [
     (Function::Ackley, 30, 6e-4),
 ];
 
+fn in_ten_dimensions(figures: &[Figure]) -> Vec<Figure> {
+    figures.iter().copied().filter(|(_, variables, _)| *variables == 10).collect()
+}
+
+#[test]
+#[ignore = "long"]
+fn both_strategies_are_better_than_genetic_algorithms_in_thirty_dimensions_too() {
+    for plus in [false, true] {
+        check(&STRATEGIES, 1.0, |space, _, seed| {
+            EvolutionStrategy::new(space, 15, 100, plus, seed)
+        });
+    }
+}
+
 #[test]
 fn comma_strategies_are_better_than_genetic_algorithms_in_one_valley() {
-    check(&STRATEGIES, 1.0, |space, _, seed| EvolutionStrategy::new(space, 15, 100, false, seed));
+    check(&in_ten_dimensions(&STRATEGIES), 1.0, |space, _, seed| {
+        EvolutionStrategy::new(space, 15, 100, false, seed)
+    });
 }
 
 #[test]
 fn plus_strategies_are_better_than_genetic_algorithms_in_one_valley() {
-    check(&STRATEGIES, 1.0, |space, _, seed| EvolutionStrategy::new(space, 15, 100, true, seed));
+    check(&in_ten_dimensions(&STRATEGIES), 1.0, |space, _, seed| {
+        EvolutionStrategy::new(space, 15, 100, true, seed)
+    });
 }
 
 /// Where coordinates do not interact no other algorithm is better: beside pygmo's cmaes on the

@@ -355,12 +355,11 @@ mod tests {
         world.servers.iter().any(|server| server.ballot().term > term)
     }
 
-    #[test]
-    fn leaders_that_stall_and_come_back_are_replaced_as_often_as_their_crashes_predict() {
+    fn check_replacements(silences_ms: &[u64]) {
         for pre_vote in [true, false] {
             let settings = Settings { pre_vote, ..settings(500) };
             let crashes = runs(&settings);
-            for silence in [450, 550, 650, 800].map(Duration::from_millis) {
+            for silence in silences_ms.iter().copied().map(Duration::from_millis) {
                 let predicted = crashes.iter().filter(|run| run.patience < silence).count() as f64
                     / RUNS as f64;
                 let found = (0..RUNS).filter(|seed| is_replaced(&settings, *seed, silence)).count()
@@ -374,6 +373,17 @@ mod tests {
                 );
             }
         }
+    }
+
+    #[test]
+    fn leaders_that_stall_and_come_back_are_replaced_as_often_as_their_crashes_predict() {
+        check_replacements(&[650]);
+    }
+
+    #[test]
+    #[ignore = "long"]
+    fn crashes_predict_the_replacements_for_stalls_of_any_length() {
+        check_replacements(&[450, 550, 650, 800]);
     }
 
     #[test]

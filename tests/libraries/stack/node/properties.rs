@@ -5,6 +5,7 @@ use hms_stack::Configuration;
 use hms_stack::health::HealthMode;
 use hms_stack::supervisor::tree::Strategy as Restarts;
 use proptest::prelude::*;
+use proptest::test_runner::TestRunner;
 
 use crate::stack::node::harness::{Cluster, End, Shape};
 use crate::stack::node::{ms, secs, with};
@@ -105,13 +106,8 @@ fn mend(cluster: &mut Cluster) {
     (0..9).for_each(|agent| *cluster.script(agent) = Default::default());
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
-
-    #[test]
-    fn no_node_runs_in_circles_every_call_ends_and_the_cluster_heals_when_the_faults_are_over(
-        configuration in configurations(), steps in prop::collection::vec(step(), 1..40),
-    ) {
+fn check_healing(cases: u32) {
+    let property = |(configuration, steps): (Configuration, Vec<Step>)| {
         let mut cluster = cluster(configuration);
         let mut next = 0;
         cluster.run(secs(3));
@@ -135,7 +131,26 @@ proptest! {
         cluster.call(next, secs(1));
         cluster.run(secs(2));
         prop_assert_eq!(cluster.ends.values().last(), Some(&End::Succeeded));
-    }
+        Ok(())
+    };
+    let config = ProptestConfig { cases, failure_persistence: None, ..ProptestConfig::default() };
+    let inputs = (configurations(), prop::collection::vec(step(), 1..40));
+    TestRunner::new(config).run(&inputs, property).unwrap();
+}
+
+#[test]
+fn no_node_runs_in_circles_every_call_ends_and_the_cluster_heals_when_the_faults_are_over() {
+    check_healing(6);
+}
+
+#[test]
+#[ignore = "long"]
+fn the_cluster_heals_after_many_sequences_of_faults() {
+    check_healing(24);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
 
     #[test]
     fn the_same_inputs_have_the_same_effects(configuration in configurations(), steps in prop::collection::vec(step(), 1..20)) {

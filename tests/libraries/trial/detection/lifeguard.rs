@@ -25,8 +25,8 @@ fn cluster(configuration: SwimConfiguration, slow: u32, seed: u64) -> Cluster {
 }
 
 /// How often a member confirmed one that is healthy.
-fn false_positives(configuration: SwimConfiguration) -> usize {
-    (0..5)
+fn false_positives(seeds: u64, configuration: SwimConfiguration) -> usize {
+    (0..seeds)
         .map(|seed| {
             let mut cluster = cluster(configuration, SLOW_NODES, seed);
             cluster.run(Duration::from_secs(600));
@@ -37,17 +37,26 @@ fn false_positives(configuration: SwimConfiguration) -> usize {
         .sum()
 }
 
-#[test]
-fn lifeguard_has_a_tenth_of_the_false_positives_of_plain_swim() {
+fn check_whole(seeds: u64) {
     let (plain, lifeguard) =
-        (false_positives(memberlist(false)), false_positives(memberlist(true)));
-    assert!(plain > 100, "{plain}");
+        (false_positives(seeds, memberlist(false)), false_positives(seeds, memberlist(true)));
+    assert!(plain as u64 > 20 * seeds, "{plain}");
     assert!(lifeguard * 10 <= plain, "{lifeguard} {plain}");
 }
 
 #[test]
-fn each_part_of_lifeguard_alone_has_fewer_false_positives_than_plain_swim() {
-    let plain = false_positives(memberlist(false));
+fn lifeguard_has_a_tenth_of_the_false_positives_of_plain_swim() {
+    check_whole(1);
+}
+
+#[test]
+#[ignore = "long"]
+fn lifeguard_has_a_tenth_of_the_false_positives_on_five_seeds() {
+    check_whole(5);
+}
+
+fn check_parts(seeds: u64) {
+    let plain = false_positives(seeds, memberlist(false));
     let none = SwimConfiguration {
         local_health: false,
         dynamic_suspicion: false,
@@ -55,10 +64,22 @@ fn each_part_of_lifeguard_alone_has_fewer_false_positives_than_plain_swim() {
         nack: false,
         ..memberlist(true)
     };
-    assert_eq!(false_positives(none), plain, "with all parts off it is plain SWIM");
-    let health = false_positives(SwimConfiguration { local_health: true, nack: true, ..none });
-    let suspicion = false_positives(SwimConfiguration { dynamic_suspicion: true, ..none });
+    assert_eq!(false_positives(seeds, none), plain, "with all parts off it is plain SWIM");
+    let health =
+        false_positives(seeds, SwimConfiguration { local_health: true, nack: true, ..none });
+    let suspicion = false_positives(seeds, SwimConfiguration { dynamic_suspicion: true, ..none });
     assert!(health < plain && suspicion < plain, "{health} {suspicion} {plain}");
+}
+
+#[test]
+fn each_part_of_lifeguard_alone_has_fewer_false_positives_than_plain_swim() {
+    check_parts(1);
+}
+
+#[test]
+#[ignore = "long"]
+fn each_part_of_lifeguard_helps_on_five_seeds() {
+    check_parts(5);
 }
 
 /// Average time from the crash of a healthy member to its confirmation by the first and by the last

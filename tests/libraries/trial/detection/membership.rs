@@ -38,9 +38,10 @@ fn detection(nodes: u32, loss: f64, seeds: u64) -> Vec<Duration> {
     took
 }
 
-#[test]
-fn a_crash_is_confirmed_by_all_members_within_a_second_at_ten_and_at_a_hundred_nodes() {
-    for (nodes, loss, seeds) in [(10, 0.0, 100), (10, 0.05, 100), (100, 0.0, 10), (100, 0.05, 10)] {
+fn check_confirmation(of_ten: u64, of_hundred: u64) {
+    for (nodes, loss, seeds) in
+        [(10, 0.0, of_ten), (10, 0.05, of_ten), (100, 0.0, of_hundred), (100, 0.05, of_hundred)]
+    {
         let took = detection(nodes, loss, seeds);
         let p99 = took[took.len() * 99 / 100];
         assert!(
@@ -49,6 +50,17 @@ fn a_crash_is_confirmed_by_all_members_within_a_second_at_ten_and_at_a_hundred_n
             took[took.len() / 2]
         );
     }
+}
+
+#[test]
+fn a_crash_is_confirmed_by_all_members_within_a_second_at_ten_and_at_a_hundred_nodes() {
+    check_confirmation(30, 2);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_crash_is_confirmed_within_a_second_on_many_seeds() {
+    check_confirmation(100, 10);
 }
 
 /// A minute with a loss of 5 %, and each node in turn stops for half a second.

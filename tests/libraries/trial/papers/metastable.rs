@@ -66,33 +66,47 @@ pub(crate) struct Figures {
     healed: Shares,
 }
 
-pub(crate) fn figures() -> &'static Figures {
-    static FIGURES: OnceLock<Figures> = OnceLock::new();
-    FIGURES.get_or_init(|| Figures {
-        off: Shares::of("metastable-off", FEW),
-        no_retries: Shares::of("metastable-no-retries", FEW),
-        short_queue: Shares::of("metastable-short-queue", FEW),
-        breaker: Shares::of("metastable-breaker", FEW),
-        retry_budget: Shares::of("metastable-retry-budget", FEW),
-        shedding: Shares::of("metastable-shedding", FEW),
-        concurrency: Shares::of("metastable-concurrency", FEW),
-        default: Shares::of("metastable-default", FEW),
-        healed: Shares::of("metastable-healed", MANY),
-    })
+impl Figures {
+    fn of(few: u64, many: u64) -> Self {
+        Figures {
+            off: Shares::of("metastable-off", few),
+            no_retries: Shares::of("metastable-no-retries", few),
+            short_queue: Shares::of("metastable-short-queue", few),
+            breaker: Shares::of("metastable-breaker", few),
+            retry_budget: Shares::of("metastable-retry-budget", few),
+            shedding: Shares::of("metastable-shedding", few),
+            concurrency: Shares::of("metastable-concurrency", few),
+            default: Shares::of("metastable-default", few),
+            healed: Shares::of("metastable-healed", many),
+        }
+    }
 }
 
-#[test]
-fn without_protection_the_queue_never_recovers() {
-    let off = &figures().off;
+fn quick_figures() -> &'static Figures {
+    static FIGURES: OnceLock<Figures> = OnceLock::new();
+    FIGURES.get_or_init(|| Figures::of(2, 5))
+}
+
+fn figures() -> &'static Figures {
+    static FIGURES: OnceLock<Figures> = OnceLock::new();
+    FIGURES.get_or_init(|| Figures::of(FEW, MANY))
+}
+
+fn check_collapse(figures: &Figures) {
+    let off = &figures.off;
     let (before, late) = (extremes(&off.before), extremes(&off.late));
     assert!(before.0 >= WELL, "published: all is well before the spike; ours: {before:?}");
     assert!(late.1 <= 0.05, "published: never recovers; ours: {late:?} answered late");
 }
 
 #[test]
-fn it_recovers_without_retries_and_with_a_queue_shorter_than_rate_times_timeout() {
+fn without_protection_the_queue_never_recovers() {
+    check_collapse(quick_figures());
+}
+
+fn check_published_cures(figures: &Figures) {
     for (what, shares) in
-        [("no retries", &figures().no_retries), ("a queue of 35", &figures().short_queue)]
+        [("no retries", &figures.no_retries), ("a queue of 35", &figures.short_queue)]
     {
         let late = extremes(&shares.late);
         assert!(late.0 >= WELL, "{what}: published: recovers; ours: {late:?} answered late");
@@ -100,8 +114,12 @@ fn it_recovers_without_retries_and_with_a_queue_shorter_than_rate_times_timeout(
 }
 
 #[test]
-fn each_mechanism_alone_ends_the_collapse() {
-    let Figures { off, breaker, retry_budget, shedding, concurrency, .. } = figures();
+fn it_recovers_without_retries_and_with_a_queue_shorter_than_rate_times_timeout() {
+    check_published_cures(quick_figures());
+}
+
+fn check_mechanisms(figures: &Figures) {
+    let Figures { off, breaker, retry_budget, shedding, concurrency, .. } = figures;
     let alone = [
         ("breaker", breaker),
         ("retry budget", retry_budget),
@@ -115,10 +133,13 @@ fn each_mechanism_alone_ends_the_collapse() {
 }
 
 #[test]
-fn the_stack_brings_goodput_back_within_ten_seconds_and_without_it_it_never_returns() {
-    let Figures { healed, off, .. } = figures();
-    let failed: Vec<_> =
-        (1..=MANY).zip(&healed.after[1]).filter(|(_, share)| **share < WELL).collect();
+fn each_mechanism_alone_ends_the_collapse() {
+    check_mechanisms(quick_figures());
+}
+
+fn check_stack(figures: &Figures) {
+    let Figures { healed, off, .. } = figures;
+    let failed: Vec<_> = (1..).zip(&healed.after[1]).filter(|(_, share)| **share < WELL).collect();
     assert!(failed.is_empty(), "published: back within 10 s in all seeds; ours: not in {failed:?}");
     assert!(
         extremes(&healed.before).0 >= WELL && extremes(&healed.late).0 >= WELL,
@@ -132,6 +153,20 @@ fn the_stack_brings_goodput_back_within_ten_seconds_and_without_it_it_never_retu
         off.after,
         off.late
     );
+}
+
+#[test]
+fn the_stack_brings_goodput_back_within_ten_seconds_and_without_it_it_never_returns() {
+    check_stack(quick_figures());
+}
+
+#[test]
+#[ignore = "long"]
+fn the_verdicts_on_the_metastable_failure_hold_on_all_seeds() {
+    check_collapse(figures());
+    check_published_cures(figures());
+    check_mechanisms(figures());
+    check_stack(figures());
 }
 
 pub(crate) fn rows() -> Vec<Row> {

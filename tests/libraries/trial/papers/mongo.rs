@@ -7,7 +7,7 @@ use crate::trial::papers::experiment::{
 };
 use crate::trial::papers::table::Row;
 
-const SEEDS: std::ops::RangeInclusive<u64> = 1..=3;
+const SEEDS: u64 = 3;
 /// A quarter of a minute after the fault, for ten seconds.
 const LATE: (u64, u64) = (85, 95);
 
@@ -20,12 +20,11 @@ pub(crate) struct Figures {
     healed: Vec<f64>,
 }
 
-pub(crate) fn figures() -> &'static Figures {
-    static FIGURES: OnceLock<Figures> = OnceLock::new();
-    FIGURES.get_or_init(|| {
+impl Figures {
+    fn of(seeds: u64) -> Self {
         let late = |name: &str| -> Vec<f64> {
             let experiment = Experiment::named(name);
-            SEEDS.map(|seed| success_rate_of_ended(&experiment.run(seed), LATE)).collect()
+            (1..=seeds).map(|seed| success_rate_of_ended(&experiment.run(seed), LATE)).collect()
         };
         Figures {
             mild: late("mongo-0.45-10s"),
@@ -34,12 +33,20 @@ pub(crate) fn figures() -> &'static Figures {
             less_load: late("mongo-0.40-10s-gap-100us"),
             healed: late("mongo-healed"),
         }
-    })
+    }
 }
 
-#[test]
-fn all_four_verdicts_hold_with_one_cost_of_a_request() {
-    let figures = figures();
+fn quick_figures() -> &'static Figures {
+    static FIGURES: OnceLock<Figures> = OnceLock::new();
+    FIGURES.get_or_init(|| Figures::of(1))
+}
+
+fn figures() -> &'static Figures {
+    static FIGURES: OnceLock<Figures> = OnceLock::new();
+    FIGURES.get_or_init(|| Figures::of(SEEDS))
+}
+
+fn check_published_verdicts(figures: &Figures) {
     let verdicts = [
         ("0.45 cores for 10 s", "recovers", &figures.mild),
         ("0.40 cores for 10 s", "stuck", &figures.stuck),
@@ -54,9 +61,25 @@ fn all_four_verdicts_hold_with_one_cost_of_a_request() {
 }
 
 #[test]
-fn the_default_stack_recovers_where_its_absence_is_stuck() {
-    let (on, off) = (extremes(&figures().healed), extremes(&figures().stuck));
+fn all_four_verdicts_hold_with_one_cost_of_a_request() {
+    check_published_verdicts(quick_figures());
+}
+
+fn check_stack(figures: &Figures) {
+    let (on, off) = (extremes(&figures.healed), extremes(&figures.stuck));
     assert!(on.0 >= 0.95 && off.1 <= 0.05, "on: {on:?}, off: {off:?}");
+}
+
+#[test]
+fn the_default_stack_recovers_where_its_absence_is_stuck() {
+    check_stack(quick_figures());
+}
+
+#[test]
+#[ignore = "long"]
+fn the_verdicts_on_the_database_hold_on_all_seeds() {
+    check_published_verdicts(figures());
+    check_stack(figures());
 }
 
 pub(crate) fn rows() -> Vec<Row> {
@@ -69,7 +92,7 @@ pub(crate) fn rows() -> Vec<Row> {
             ours: format!(
                 "{} answered from 85 s to 95 s, {} seeds",
                 percent_range(shares),
-                SEEDS.count()
+                shares.len()
             ),
             tolerance: if published == "stuck" { "at most 5 %" } else { "at least 95 %" },
             command: format!("{file}.toml"),

@@ -49,8 +49,10 @@ fn table() -> String {
     text
 }
 
-/// `HMS_UPDATE_PAPERS=1 cargo test --workspace --test libraries papers` writes it anew.
+/// `HMS_UPDATE_PAPERS=1 cargo test --workspace --test libraries papers -- --ignored`
+/// writes it anew.
 #[test]
+#[ignore = "long"]
 fn the_figures_in_the_readme_are_those_of_the_program() {
     let path = folder().join("README.md");
     let text = std::fs::read_to_string(&path).unwrap();

@@ -241,11 +241,9 @@ fn random_scenario() -> impl Strategy<Value = (u32, String)> {
 
 /// The outages are checked against the series, which is counted apart from the tallies in which
 /// they are found.
-#[test]
-fn whenever_clients_fail_for_several_seconds_an_outage_covers_that_time() {
-    const CASES: u32 = 120;
+fn check_outages_of_random_scenarios(cases: u32) {
     let config = Config {
-        cases: CASES,
+        cases,
         rng_seed: RngSeed::Fixed(33),
         failure_persistence: None,
         ..Config::default()
@@ -290,8 +288,19 @@ fn whenever_clients_fail_for_several_seconds_an_outage_covers_that_time() {
         .run(&(random_scenario(), any::<bool>(), 1..1_000u64), property)
         .unwrap();
     assert!(
-        (CASES / 3..CASES).contains(&with_failures.get()),
+        (cases / 3..cases).contains(&with_failures.get()),
         "{} scenarios had failures",
         with_failures.get()
     );
+}
+
+#[test]
+fn whenever_clients_fail_for_several_seconds_an_outage_covers_that_time() {
+    check_outages_of_random_scenarios(30);
+}
+
+#[test]
+#[ignore = "long"]
+fn outages_cover_the_failures_of_many_random_scenarios() {
+    check_outages_of_random_scenarios(120);
 }

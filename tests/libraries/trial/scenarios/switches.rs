@@ -79,8 +79,7 @@ fn all_none_each_alone_and_all_but_each_start_and_run() {
     }
 }
 
-#[test]
-fn every_combination_of_any_five_switches_starts_and_runs() {
+fn check_combinations(words: usize, together: usize) {
     let bits = |place: usize, word: usize| {
         Streams::new(Seed(1))
             .draw(Purpose::named("test/switches"), place as u64, word as u64)
@@ -89,8 +88,20 @@ fn every_combination_of_any_five_switches_starts_and_runs() {
     let switches: Vec<[u64; WORDS]> = (0..switched(|_| true).1)
         .map(|place| std::array::from_fn(|word| bits(place, word)))
         .collect();
-    assert!(covers(&switches, [u64::MAX; WORDS], 5), "so many switches need more combinations");
-    for row in 0..64 * WORDS {
+    let rows = std::array::from_fn(|word| if word < words { u64::MAX } else { 0 });
+    assert!(covers(&switches, rows, together), "so many switches need more combinations");
+    for row in 0..64 * words {
         starts_and_runs(switched(|place| switches[place][row / 64] >> (row % 64) & 1 == 1).0);
     }
+}
+
+#[test]
+fn every_combination_of_any_three_switches_starts_and_runs() {
+    check_combinations(2, 3);
+}
+
+#[test]
+#[ignore = "long"]
+fn every_combination_of_any_five_switches_starts_and_runs() {
+    check_combinations(WORDS, 5);
 }

@@ -179,15 +179,13 @@ fn heavy_tails_have_no_finite_moments() {
     assert_eq!(truncated(pareto(1.5, 4.0), 5.0, f64::INFINITY).variance(), None);
 }
 
-#[test]
-fn samples_have_the_mean_and_the_variance_of_their_distribution() {
-    const COUNT: f64 = 200_000.0;
+fn check_moments(count: f64) {
     for (name, distribution) in every_distribution() {
         let Some(variance) = distribution.variance() else { continue };
-        let values = samples(&distribution, 1, COUNT as u64);
-        let mean = values.iter().sum::<f64>() / COUNT;
+        let values = samples(&distribution, 1, count as u64);
+        let mean = values.iter().sum::<f64>() / count;
         // 4.5 standard errors: once in 150,000 for a correct sampler; plus rounding for constants.
-        let error = (variance / COUNT).sqrt() * 4.5 + 1e-12;
+        let error = (variance / count).sqrt() * 4.5 + 1e-12;
         assert!(
             (mean - distribution.mean()).abs() <= error,
             "{name}: mean {mean}, expected {}±{error}",
@@ -195,10 +193,10 @@ fn samples_have_the_mean_and_the_variance_of_their_distribution() {
         );
 
         let power = |exponent| {
-            values.iter().map(|x| libm::pow(x - distribution.mean(), exponent)).sum::<f64>() / COUNT
+            values.iter().map(|x| libm::pow(x - distribution.mean(), exponent)).sum::<f64>() / count
         };
         let (second, fourth) = (power(2.0), power(4.0));
-        let error = ((fourth - second * second).max(0.0) / COUNT).sqrt() * 4.5 + 1e-12;
+        let error = ((fourth - second * second).max(0.0) / count).sqrt() * 4.5 + 1e-12;
         assert!(
             (second - variance).abs() <= error,
             "{name}: variance {second}, expected {variance}±{error}"
@@ -207,14 +205,34 @@ fn samples_have_the_mean_and_the_variance_of_their_distribution() {
 }
 
 #[test]
-fn samples_follow_the_cumulative_distribution_of_their_distribution() {
-    const COUNT: u64 = 100_000;
+fn samples_have_the_mean_and_the_variance_of_their_distribution() {
+    check_moments(5_000.0);
+}
+
+#[test]
+#[ignore = "long"]
+fn large_samples_have_the_moments_of_their_distribution() {
+    check_moments(200_000.0);
+}
+
+fn check_cumulative_distribution(count: u64) {
     for (name, distribution) in every_distribution() {
-        let mut values = samples(&distribution, 2, COUNT);
+        let mut values = samples(&distribution, 2, count);
         values.sort_by(f64::total_cmp);
         let distance = kolmogorov_smirnov(&distribution, &values);
-        assert!(distance < critical_distance(COUNT as f64), "{name}: {distance}");
+        assert!(distance < critical_distance(count as f64), "{name}: {distance}");
     }
+}
+
+#[test]
+fn samples_follow_the_cumulative_distribution_of_their_distribution() {
+    check_cumulative_distribution(5_000);
+}
+
+#[test]
+#[ignore = "long"]
+fn large_samples_follow_their_cumulative_distribution() {
+    check_cumulative_distribution(100_000);
 }
 
 #[test]
@@ -231,26 +249,35 @@ fn the_distance_test_notices_a_scale_that_is_off_by_three_percent() {
     }
 }
 
-#[test]
-fn sample_quantiles_lie_within_their_standard_error() {
-    const COUNT: usize = 100_000;
+fn check_quantiles(count: usize) {
     for (name, distribution) in every_distribution() {
-        let mut values = samples(&distribution, 3, COUNT as u64);
+        let mut values = samples(&distribution, 3, count as u64);
         values.sort_by(f64::total_cmp);
         for p in [0.01, 0.25, 0.5, 0.75, 0.99] {
             // In probability rather than in value: the rank of the quantile is binomial, whatever
             // the distribution.
-            let error = 4.5 * (p * (1.0 - p) / COUNT as f64).sqrt();
+            let error = 4.5 * (p * (1.0 - p) / count as f64).sqrt();
             let below =
-                values.partition_point(|&x| x < distribution.quantile(p)) as f64 / COUNT as f64;
+                values.partition_point(|&x| x < distribution.quantile(p)) as f64 / count as f64;
             let up_to =
-                values.partition_point(|&x| x <= distribution.quantile(p)) as f64 / COUNT as f64;
+                values.partition_point(|&x| x <= distribution.quantile(p)) as f64 / count as f64;
             assert!(
                 below <= p + error && p - error <= up_to,
                 "{name}: {below} to {up_to} of the samples up to quantile {p}"
             );
         }
     }
+}
+
+#[test]
+fn sample_quantiles_lie_within_their_standard_error() {
+    check_quantiles(5_000);
+}
+
+#[test]
+#[ignore = "long"]
+fn quantiles_of_large_samples_lie_within_their_standard_error() {
+    check_quantiles(100_000);
 }
 
 #[test]

@@ -359,10 +359,9 @@ impl World {
     }
 }
 
-#[test]
-fn requests_take_effect_once_and_a_lock_has_one_holder_whatever_is_lost() {
+fn check_requests_and_lock(seeds: u64) {
     let (mut uses, mut tokens) = (0, 0);
-    for seed in 0..30 {
+    for seed in 0..seeds {
         let mut world = World::new(seed, Clocks::Log);
         world.run(3000);
         assert_eq!(world.checker.breach(), None, "seed {seed}");
@@ -374,11 +373,24 @@ fn requests_take_effect_once_and_a_lock_has_one_holder_whatever_is_lost() {
             .max()
             .unwrap_or(0);
     }
-    assert!(uses > 1000 && tokens > 200, "the lock was used {uses} times under {tokens} tokens");
+    assert!(
+        3 * uses > 100 * seeds && 3 * tokens > 20 * seeds,
+        "the lock was used {uses} times under {tokens} tokens"
+    );
 }
 
 #[test]
-fn what_clients_see_under_cuts_is_linearizable_unless_servers_answer_reads_by_themselves() {
+fn requests_take_effect_once_and_a_lock_has_one_holder_whatever_is_lost() {
+    check_requests_and_lock(6);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_lock_has_one_holder_on_thirty_seeds() {
+    check_requests_and_lock(30);
+}
+
+fn check_linearizability(seeds: u64) {
     let verdicts = |seed, reads_locally| {
         let mut world = World { reads_locally, ..World::new(seed, Clocks::Log) };
         [Event::Cut, Event::Read].into_iter().for_each(|event| world.after(100, event));
@@ -386,9 +398,20 @@ fn what_clients_see_under_cuts_is_linearizable_unless_servers_answer_reads_by_th
         assert_eq!(world.checker.breach(), None, "seed {seed}");
         world.verdicts
     };
-    let all: Vec<bool> = (0..20).flat_map(|seed| verdicts(seed, false)).collect();
-    assert!(all.len() > 1000 && !all.contains(&false), "{} reads", all.len());
+    let all: Vec<bool> = (0..seeds).flat_map(|seed| verdicts(seed, false)).collect();
+    assert!(all.len() as u64 > 50 * seeds && !all.contains(&false), "{} reads", all.len());
     assert!((0..20).any(|seed| verdicts(seed, true).contains(&false)));
+}
+
+#[test]
+fn what_clients_see_under_cuts_is_linearizable_unless_servers_answer_reads_by_themselves() {
+    check_linearizability(4);
+}
+
+#[test]
+#[ignore = "long"]
+fn reads_under_cuts_are_linearizable_on_twenty_seeds() {
+    check_linearizability(20);
 }
 
 #[test]

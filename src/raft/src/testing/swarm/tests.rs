@@ -70,23 +70,33 @@ fn the_swarm_finds_every_known_mistake() {
     }
 }
 
-#[test]
-fn a_swarm_without_mistakes_stays_clean_and_reaches_what_it_is_for() {
+fn check_clean_swarm(seeds: u64) {
     let mut sum = Tally::default();
-    for seed in 0..500 {
+    for seed in 0..seeds {
         let tally =
             run(Seed(seed), None).unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
         sum += tally;
     }
     assert!(
-        sum.agreed > 5000
-            && sum.terms > 1000
-            && sum.reads > 10_000
+        sum.agreed > 10 * seeds
+            && sum.terms > 2 * seeds
+            && sum.reads > 20 * seeds
             && sum.snapshots > 0
-            && sum.changes > 100,
+            && sum.changes > seeds / 5,
         "{sum:?}"
     );
-    assert!(sum.failovers > 100 && sum.failover_max < Duration::from_secs(3), "{sum:?}");
+    assert!(sum.failovers > seeds / 5 && sum.failover_max < Duration::from_secs(3), "{sum:?}");
+}
+
+#[test]
+fn a_swarm_without_mistakes_stays_clean_and_reaches_what_it_is_for() {
+    check_clean_swarm(150);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_swarm_of_five_hundred_seeds_stays_clean() {
+    check_clean_swarm(500);
 }
 
 #[test]
@@ -154,11 +164,10 @@ fn a_case_that_cannot_be_read_is_told_by_line_and_reason() {
     assert!(told("voters 1 2 3\nsettings heartbeat=5000ms").contains("too rare"));
 }
 
-#[test]
-fn an_explorer_reaches_more_states_than_as_many_new_seeds() {
+fn check_explorer(runs: u64) {
     let reached = |follow: bool| {
         let mut explorer = Explorer::new(Seed(0));
-        for seed in 0..300 {
+        for seed in 0..runs {
             let trial = if follow { explorer.choose() } else { Trial::of(Seed(seed)) };
             explorer.learn(trial, &trial.explore().1);
         }
@@ -169,23 +178,42 @@ fn an_explorer_reaches_more_states_than_as_many_new_seeds() {
 }
 
 #[test]
+fn an_explorer_reaches_more_states_than_as_many_new_seeds() {
+    check_explorer(60);
+}
+
+#[test]
+#[ignore = "long"]
+fn an_explorer_is_still_ahead_of_new_seeds_after_three_hundred_runs() {
+    check_explorer(300);
+}
+
+/// Shrinks a failure of five servers in which two lead, and which needs `fewest` steps.
+fn check_shrinking(mutant: Mutant, fewest: usize) {
+    let mut failed = (0..3000)
+        .map(|seed| Trial::of(Seed(seed)).with(Some(mutant)))
+        .filter_map(|trial| Some((trial, trial.case()?)));
+    let is_large = |(case, failure): &(Case, Failure)| {
+        case.founders.voters.len() == 5 && failure.to_string().contains("both lead")
+    };
+    let (trial, (case, failure)) = failed.find(|(_, found)| is_large(found)).unwrap();
+    let short = trial.shortest_like(&case, &failure, || true);
+    println!("{mutant:?}: {} steps became {}", case.steps.len(), short.steps.len());
+    assert!(
+        short.steps.len() <= 2 * fewest && short.run().is_err_and(|again| again.is_like(&failure)),
+        "{short}"
+    );
+}
+
+#[test]
 fn a_failure_of_five_servers_becomes_a_case_of_at_most_twice_the_fewest_steps() {
-    // Each of two leaders campaigns and writes its vote. Unless that is enough, a request, a write
-    // and an answer give it another.
-    for (mutant, fewest) in [(Mutant::HalfIsEnough, 2 * 2), (Mutant::VoteForEverybody, 2 * 5)] {
-        let mut failed = (0..3000)
-            .map(|seed| Trial::of(Seed(seed)).with(Some(mutant)))
-            .filter_map(|trial| Some((trial, trial.case()?)));
-        let is_large = |(case, failure): &(Case, Failure)| {
-            case.founders.voters.len() == 5 && failure.to_string().contains("both lead")
-        };
-        let (trial, (case, failure)) = failed.find(|(_, found)| is_large(found)).unwrap();
-        let short = trial.shortest_like(&case, &failure, || true);
-        println!("{mutant:?}: {} steps became {}", case.steps.len(), short.steps.len());
-        assert!(
-            short.steps.len() <= 2 * fewest
-                && short.run().is_err_and(|again| again.is_like(&failure)),
-            "{short}"
-        );
-    }
+    // Each of two leaders campaigns and writes its vote.
+    check_shrinking(Mutant::HalfIsEnough, 2 * 2);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_failure_that_needs_the_votes_of_others_shrinks_to_twice_the_fewest_steps() {
+    // A request, a write and a response also give each leader another vote.
+    check_shrinking(Mutant::VoteForEverybody, 2 * 5);
 }
