@@ -5,8 +5,6 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use hms_machine::sort::SharedSort;
-
 /// Folders of the repository whose files are part of the program, in the order in which they are
 /// listed. A new file in them needs no entry anywhere.
 const BUILT_IN: [&str; 14] = [
@@ -57,7 +55,7 @@ fn built_in() -> io::Result<String> {
             }
         }
         // By name without the ending, so that `lan` comes before `lan-swarm`.
-        paths[first..].shared_sort_by(|one, other| {
+        paths[first..].sort_by(|one, other| {
             Path::new(one).with_extension("").cmp(&Path::new(other).with_extension(""))
         });
     }
