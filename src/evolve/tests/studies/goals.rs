@@ -88,15 +88,15 @@ fn check_portfolio(variables: usize, seeds: u64) {
     {
         check(&single(Continuous { function, variables }, seeds, &mut || 0.0));
     }
+}
 
-    #[test]
-    fn the_default_portfolio_solves_every_function() {
-        check_portfolio(10, 3);
-    }
+#[test]
+fn the_default_portfolio_solves_every_function() {
+    check_portfolio(10, 3);
+}
 
-    #[test]
-    #[ignore = "long"]
-    fn the_default_portfolio_solves_every_function_in_thirty_dimensions() {
-        check_portfolio(30, 1);
-    }
+#[test]
+#[ignore = "long"]
+fn the_default_portfolio_solves_every_function_in_thirty_dimensions() {
+    check_portfolio(30, 1);
 }
