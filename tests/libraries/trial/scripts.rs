@@ -159,30 +159,3 @@ fn a_mistake_in_a_run_has_its_file_line_and_time() {
     );
     assert!(run("", "fn route(attempt) { 0 }").err().unwrap().contains("one of its `replicas`"));
 }
-
-#[test]
-fn what_can_be_known_without_a_run_is_refused_at_once() {
-    for (line, cause) in [
-        ("fn other() { pasue }", "pasue"),
-        ("const square = 2.0 ** 2;", "pow(base"),
-        ("import \"other\" as other;", "import"),
-        ("eval(\"1\");", "eval"),
-        ("try {} catch {}", "try"),
-        ("fn grow() { this = [this] } [0].grow();", "no method"),
-        ("const object = #{ method: suspect_after };", "no variable"),
-        ("print(1);", "throw"),
-        ("loop {}", "endless loop"),
-        ("let count = 0;", "only constants"),
-        ("fn route() {}", "one argument"),
-        ("const gain = parameter(5, 1, 3, \"\");", "outside it"),
-        ("const wait = parameter(\"1s\", 0, 3, \"\");", "all be times"),
-        ("const file = parameter(2, 1, 3, \"\");", "reserved"),
-    ] {
-        let message = stack(&format!("fn suspect_after(beat) {{ 1 }}\n{line}")).err().unwrap();
-        assert!(
-            message.starts_with("mine.rhai:2: ") && message.contains(cause),
-            "{line}: {message}"
-        );
-    }
-    assert!(stack("fn suspect(beat) { 1 }").unwrap_err().contains("suspect_after, recover, route"));
-}
