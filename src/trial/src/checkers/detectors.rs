@@ -15,6 +15,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_machine::sort::SharedSort;
 use hms_machine::statistics::{mean, quantile, ratio};
 use hms_machine::{Instant, NodeId, Record};
 use hms_scenario::model::{Cluster, Scenario};
@@ -256,7 +257,7 @@ fn pair_seconds(timeline: &Timeline, monitors: Monitors, warmup: Instant) -> f64
             changes.push((stretch.until.max(warmup), host));
         }
     }
-    changes.sort_by_key(|(at, _)| *at);
+    changes.shared_sort_by_key(|(at, _)| *at);
 
     let mut working = BTreeSet::new();
     let mut pairs = 0;
