@@ -33,7 +33,7 @@ fn quitting_asks_nothing_when_everything_can_be_had_again() {
 
 #[test]
 fn a_recent_run_is_had_again_after_a_restart_as_it_was() {
-    let mut bench = ran(Panel::Live);
+    let bench = ran(Panel::Live);
     let hash = bench.state().view.run().unwrap().chronicle.hash.clone();
     let saved = bench.state().saved().expect("it takes no screenshot");
     let app = App::from_saved(Options::default(), Some(&saved));
