@@ -24,6 +24,8 @@ fn two_stacks_on_a_scenario_are_judged_objective_by_objective() {
         "run.duration=60s",
         "--set",
         CRASH,
+        "--set",
+        "load.customers.arrivals=10/s",
         "--stack",
         "same.toml",
         "--stack",

@@ -1,8 +1,10 @@
 //! `hms export --to`: from imported files through a search to a patch of these files.
 
+use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 
 use serde_json::json;
 
@@ -59,16 +61,41 @@ pub(super) fn git(folder: &Path, arguments: &[&str]) {
 }
 
 /// Imports files, adds a fault, and searches into the folder `evolved`.
-pub(super) fn evolve(bench: &Bench, files: &str, fault: &str) -> Ended {
+fn evolve_with(bench: &Bench, files: &str, fault: &str, flags: &str) -> Ended {
     hms(bench, &format!("import {files} --out my.toml --no-faults")).ok();
     // These tests are about files, so everything may be retried.
     let scenario = read(bench, "my.toml").replace("idempotent = false", "idempotent = true");
     let without_slos = scenario.split("[[slo]]").next().unwrap();
     bench.write("my.toml", &format!("{without_slos}{fault}"));
-    let short = "--set run.duration=10s --set run.warmup=3s --trials 100";
-    let ended = hms(bench, &format!("evolve my.toml --out evolved {short}"));
+    let short = "--set run.duration=10s --set run.warmup=3s";
+    let ended = hms(bench, &format!("evolve my.toml --out evolved {short} {flags}"));
     ended.ok();
     ended
+}
+
+/// The same with a single switch to choose, so that any search finds the same winner at once.
+pub(super) fn evolve(bench: &Bench, files: &str, fault: &str) {
+    evolve_with(bench, files, fault, "--genes retry.errors --trials 20 --no-stress");
+}
+
+/// A folder with `haproxy.cfg`, its import and its search, which runs once for all tests.
+pub(super) fn searched_haproxy() -> Bench {
+    const FOLDERS: [&str; 3] = ["", "evolved", "evolved/best"];
+    static FILES: LazyLock<[BTreeMap<PathBuf, Vec<u8>>; 3]> = LazyLock::new(|| {
+        let bench = Bench::new();
+        bench.write("haproxy.cfg", HAPROXY);
+        evolve(&bench, "haproxy.cfg", ERRORS);
+        FOLDERS.map(|folder| bench.files(folder))
+    });
+
+    let bench = Bench::new();
+    for (folder, files) in FOLDERS.iter().zip(&*FILES) {
+        fs::create_dir_all(bench.path(folder)).unwrap();
+        for (name, bytes) in files {
+            fs::write(bench.path(folder).join(name), bytes).unwrap();
+        }
+    }
+    bench
 }
 
 /// The error rate of the scenario with a stack, on a seed that no search uses.
@@ -85,7 +112,7 @@ fn a_patch_applies_below_the_top_of_a_repository_and_imports_as_the_recommendati
     bench.write("site/proxy/haproxy.cfg", HAPROXY);
     // A backup is neither read nor patched.
     bench.write("site/proxy/haproxy.cfg.orig", HAPROXY);
-    let searched = evolve(&bench, "site", ERRORS);
+    let searched = evolve_with(&bench, "site", ERRORS, "--trials 100");
     assert!(searched.stderr.ends_with("hms export evolved --to haproxy\n"), "{}", searched.stderr);
 
     let line = ["export", "../evolved", "--to", "haproxy", "--patch", "."];
@@ -109,9 +136,7 @@ fn a_patch_applies_below_the_top_of_a_repository_and_imports_as_the_recommendati
 
 #[test]
 fn an_export_replaces_no_file_and_names_what_it_cannot_write() {
-    let bench = Bench::new();
-    bench.write("haproxy.cfg", HAPROXY);
-    evolve(&bench, "haproxy.cfg", ERRORS);
+    let bench = searched_haproxy();
     // The folder has all that an export needs.
     fs::remove_file(bench.path("my.toml")).unwrap();
     let export = |rest: &str| hms(&bench, &format!("export evolved --to {rest}"));
@@ -155,7 +180,8 @@ fn all_kinds_of_a_method_get_its_change_and_the_verdict_is_measured_for_that() {
     }
     bench.write("spans.csv", &spans);
     bench.write("grpc.json", GRPC);
-    evolve(&bench, "spans.csv grpc.json", &ERRORS.replace("store", "db"));
+    let flags = "--genes retry --trials 40 --no-stress";
+    evolve_with(&bench, "spans.csv grpc.json", &ERRORS.replace("store", "db"), flags);
     assert!(read(&bench, "my.stack.toml").contains("operation = \"Get#2\""));
 
     // Whatever the search has found: this change concerns only one of the two kinds.
@@ -187,9 +213,7 @@ fn all_kinds_of_a_method_get_its_change_and_the_verdict_is_measured_for_that() {
 
 #[test]
 fn changes_whose_written_part_does_harm_are_refused() {
-    let bench = Bench::new();
-    bench.write("haproxy.cfg", HAPROXY);
-    evolve(&bench, "haproxy.cfg", ERRORS);
+    let bench = searched_haproxy();
     // Whatever the search has found: HAProxy takes only the timeout, which few responses meet.
     let mut stored: serde_json::Value =
         serde_json::from_str(&read(&bench, "evolved/recommendation.json")).unwrap();

@@ -6,7 +6,7 @@ use super::{Bench, quickstart, repository};
 fn every_file_of_the_repository_is_right() {
     let bench = Bench::new();
     let mut paths = vec![repository().join("experiments")];
-    let mut checked = 0;
+    let mut files = Vec::new();
     while let Some(path) = paths.pop() {
         if path.is_dir() {
             paths.extend(std::fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path()));
@@ -14,12 +14,12 @@ fn every_file_of_the_repository_is_right() {
             let text = std::fs::read_to_string(&path).unwrap();
             // These need data that each user fetches; their message says how.
             if !text.contains("../results/") && !text.contains("${HMS_DATASETS}") {
-                bench.hms(&["check", &path.display().to_string()]).ok();
-                checked += 1;
+                files.push(path);
             }
         }
     }
-    assert!(checked > 100, "{checked}");
+    assert!(files.len() > 100, "{files:?}");
+    super::Ended::from(bench.command(&["check"]).args(files).output().unwrap()).ok();
 }
 
 #[test]

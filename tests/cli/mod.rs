@@ -99,7 +99,7 @@ impl Bench {
     fn quick_run(&self, out: &str, more: &[&str]) -> Ended {
         let scenario = quickstart();
         let arguments = [
-            &["run", &scenario, "--set", "run.duration=60s", "--set", "fault=[]", "--out", out],
+            &["run", &scenario, "--set", "run.duration=20s", "--set", "fault=[]", "--out", out],
             more,
         ]
         .concat();

@@ -91,15 +91,25 @@ fn less_time_for_a_check_than_the_owner_has_allowed_is_harm() {
     assert_eq!(finding["sentence"], "More requests fail when the health checks of maps are slow.");
 }
 
-#[test]
-fn a_search_keeps_the_patience_of_a_probe() {
+fn check_patience_of_a_probe(size: &[&str]) {
     let bench = imported(&[("pods.yaml", PODS)]);
     let answer =
-        bench.hms(&["evolve", "my.toml", "--trials", "200", "--no-stress", "--json"]).json();
+        bench.hms(&[&["evolve", "my.toml", "--no-stress", "--json"], size].concat()).json();
     let changes = answer["changes"].to_string();
     assert!(!changes.contains("readiness_timeout"), "{changes}");
     let offered = bench.hms(&["evolve", "my.toml", "--dry-run"]);
     assert!(offered.ok().contains("range 5, 10 (probes.readiness_failure"), "{}", offered.stdout);
+}
+
+#[test]
+fn a_search_keeps_the_patience_of_a_probe() {
+    check_patience_of_a_probe(&["--trials", "40", "--genes", "probes.readiness_timeout_seconds"]);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_search_of_all_settings_keeps_the_patience_of_a_probe() {
+    check_patience_of_a_probe(&["--trials", "200"]);
 }
 
 #[test]

@@ -79,8 +79,7 @@ fn one_slice_three_slices_and_a_plain_sweep_give_the_same_bytes() {
     assert_eq!(bench.line("sweep a --json").json()["trials"], 0);
 }
 
-#[test]
-fn fifty_kills_change_no_byte() {
+fn check_kills(count: u32) {
     let bench = Bench::planned();
     let steps = |plan: &str| {
         [
@@ -95,7 +94,7 @@ fn fifty_kills_change_no_byte() {
         began.elapsed()
     });
     let (mut kills, mut tries) = (0, 0);
-    while kills < 50 {
+    while kills < count {
         let plan = format!("killed-{tries}");
         for (step, time) in steps(&plan).iter().zip(times) {
             for _ in 0..4 {
@@ -123,6 +122,17 @@ fn fifty_kills_change_no_byte() {
             "after {kills} kills"
         );
     }
+}
+
+#[test]
+fn eight_kills_change_no_byte() {
+    check_kills(8);
+}
+
+#[test]
+#[ignore = "long"]
+fn fifty_kills_change_no_byte() {
+    check_kills(50);
 }
 
 #[test]

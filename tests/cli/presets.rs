@@ -59,7 +59,8 @@ fn the_table_says_which_default_will_hurt_and_is_the_same_on_any_number_of_threa
     bench.write("blind.toml", BLIND);
     let table = |jobs: &str| {
         // Two presets and five objectives are ten questions: nine seeds can show something.
-        let few = ["--set", "load.customers.arrivals=10/s", "--seeds", "9"];
+        let few =
+            ["--set", "load.customers.arrivals=10/s", "--set", "run.duration=70s", "--seeds", "9"];
         let ended = bench.hms(
             &[
                 &["presets", &quickstart(), "--stack", "blind.toml", "--quiet", "--jobs", jobs],

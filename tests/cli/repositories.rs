@@ -4,7 +4,7 @@ use std::fs::{self, File};
 
 use serde_json::{Value, json};
 
-use super::export::{ERRORS, HAPROXY, evolve, git, hms, read};
+use super::export::{ERRORS, HAPROXY, evolve, git, hms, read, searched_haproxy};
 use super::{Bench, Ended};
 
 /// A Deployment in the mesh, and its Service.
@@ -206,11 +206,13 @@ fn a_dash_reads_standard_input() {
 
 #[test]
 fn an_export_warns_if_its_diff_shows_a_secret() {
-    let bench = with_files(&[("lb.cfg", HAPROXY)]);
-    evolve(&bench, "lb.cfg", ERRORS);
-    let export = || hms(&bench, "export evolved --to haproxy --patch lb.cfg");
+    let bench = searched_haproxy();
+    let export = || hms(&bench, "export evolved --to haproxy --patch haproxy.cfg");
     assert!(!export().stderr.contains("secret"));
-    bench.write("lb.cfg", &HAPROXY.replace("    server ", "    stats auth a:hunter2\n    server "));
+    bench.write(
+        "haproxy.cfg",
+        &HAPROXY.replace("    server ", "    stats auth a:hunter2\n    server "),
+    );
     let exported = export();
     assert!(exported.ok().contains("hunter2") && !exported.stderr.contains("hunter2"));
     exported.fails(0, &["seems to show a secret"]);

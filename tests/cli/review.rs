@@ -277,11 +277,10 @@ fn a_change_that_no_request_reaches_is_not_called_safe() {
     assert_eq!(found["trials"], 0);
 }
 
-#[test]
-fn the_patch_of_a_search_passes_its_review_with_nothing_left_unjudged() {
+fn check_review_of_a_patch(size: &[&str]) {
     let bench = imported(MANIFESTS);
     let answer =
-        bench.hms(&["evolve", "my.toml", "--trials", "300", "--out", "out", "--json"]).json();
+        bench.hms(&[&["evolve", "my.toml", "--out", "out", "--json"], size].concat()).json();
     assert!(answer["verdict"].as_str().unwrap().starts_with("confirmed"), "{answer}");
     let patch =
         bench.hms(&["export", "out", "--to", "istio", "--patch", "k8s.yaml", "--json"]).json();
@@ -294,6 +293,17 @@ fn the_patch_of_a_search_passes_its_review_with_nothing_left_unjudged() {
     let files = std::collections::BTreeSet::from_iter(files.chain(["k8s.yaml"]));
     let texts = files.iter().map(|file| std::fs::read_to_string(bench.path(file)).unwrap());
     review(&bench, &Vec::from_iter(texts).join("---\n"), &[], "no_harm_found");
+}
+
+#[test]
+fn the_patch_of_a_search_passes_its_review_with_nothing_left_unjudged() {
+    check_review_of_a_patch(&["--trials", "60", "--genes", "outlier,balancing"]);
+}
+
+#[test]
+#[ignore = "long"]
+fn the_patch_of_a_search_of_all_settings_passes_its_review() {
+    check_review_of_a_patch(&["--trials", "300"]);
 }
 
 #[test]

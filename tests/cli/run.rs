@@ -117,7 +117,7 @@ fn a_pipe_gets_neither_colours_nor_a_bar() {
 fn a_value_can_be_set_and_is_stored_with_the_results() {
     let bench = Bench::new();
     let report = bench.quick_run("a", &["--set", "cluster.nodes=12", "--json"]).json();
-    assert_eq!(report["simulated_seconds"], 60.0);
+    assert_eq!(report["simulated_seconds"], 20.0);
     let stored = std::fs::read_to_string(bench.path("a/scenario.toml")).unwrap();
     assert!(stored.contains("nodes = 12"), "{stored}");
 }

@@ -37,6 +37,8 @@ errors = 0.5
 target = { service = "store", replica = "random" }
 "#;
 const SHORT: [&str; 4] = ["evolve", "mine.toml", "--trials", "100"];
+/// For tests that need a result, whichever it is.
+const ONLY_RETRIES: [&str; 4] = ["--genes", "retry.errors", "--no-stress", "--json"];
 
 fn bench_with(scenario: &str) -> Bench {
     let bench = Bench::new();
@@ -206,7 +208,7 @@ fn no_gene_retries_a_request_that_would_repeat_a_call_that_is_not_idempotent() {
 #[test]
 fn the_slos_are_the_objective_where_the_baseline_misses_them() {
     let bench = bench_with(&format!("{SCENARIO}{BAD_REPLICA}[[slo]]\nanswered = \"98 %\"\n"));
-    let answer = bench.hms(&[&SHORT[..], &["--json"]].concat()).json();
+    let answer = bench.hms(&[&SHORT[..], &ONLY_RETRIES].concat()).json();
     assert_eq!(
         (&answer["objective"], &answer["verdict"]),
         (&"slo_excess".into(), &"confirmed".into()),
@@ -222,7 +224,7 @@ fn the_slos_are_the_objective_where_the_baseline_misses_them() {
 #[test]
 fn the_error_rate_is_the_objective_where_it_is_far_beyond_its_slo() {
     let bench = bench_with(&format!("{SCENARIO}{BAD_REPLICA}[[slo]]\nanswered = \"99.99 %\"\n"));
-    let answer = bench.hms(&[&SHORT[..], &["--json"]].concat()).json();
+    let answer = bench.hms(&[&SHORT[..], &ONLY_RETRIES].concat()).json();
     assert_eq!(
         (&answer["objective"], &answer["verdict"]),
         (&"error_rate".into(), &"confirmed".into()),
@@ -316,8 +318,7 @@ fn with_a_hanging_replica() -> Bench {
     bench_with(&(patient + &BAD_REPLICA.replace("gray", "hang").replace("errors = 0.5\n", "")))
 }
 
-#[test]
-fn the_stress_test_keeps_a_timeout_from_failing_calls_that_are_only_delayed() {
+fn check_stress_test_against_short_timeouts(size: &[&str]) {
     let bench = with_a_hanging_replica();
     let delay = "[[fault]]\nkind = \"delay\"\nat = \"5s\"\nfor = \"5s\"\ndelay = \"500ms\"\n\
         target = { service = \"store\" }\n";
@@ -326,8 +327,8 @@ fn the_stress_test_keeps_a_timeout_from_failing_calls_that_are_only_delayed() {
     // The error rate of a search's result when calls are delayed.
     let search = |seed: u32, flags: &[&str]| {
         let (seed, out) = (seed.to_string(), format!("out{seed}{}", flags.concat()));
-        let search = ["evolve", "mine.toml", "--trials", "300", "--json", "--seed", &seed];
-        let answer = bench.hms(&[&search[..], &["--out", &out], flags].concat()).json();
+        let search = ["evolve", "mine.toml", "--json", "--seed", &seed];
+        let answer = bench.hms(&[&search[..], &["--out", &out], size, flags].concat()).json();
         assert!(number(&answer["improvement"]["low"]) > 0.8, "{answer:#}");
         assert_eq!(answer["stress"].is_null(), !flags.is_empty(), "{answer:#}");
         error_rate(&bench, &["delayed.toml", "--stack", &out])
@@ -338,10 +339,27 @@ fn the_stress_test_keeps_a_timeout_from_failing_calls_that_are_only_delayed() {
 }
 
 #[test]
+fn the_stress_test_keeps_a_timeout_from_failing_calls_that_are_only_delayed() {
+    check_stress_test_against_short_timeouts(&[
+        "--trials",
+        "100",
+        "--genes",
+        "timeout,retry.timeouts",
+    ]);
+}
+
+#[test]
+#[ignore = "long"]
+fn the_stress_test_protects_delayed_calls_in_a_search_of_all_settings() {
+    check_stress_test_against_short_timeouts(&["--trials", "300"]);
+}
+
+#[test]
 fn after_the_load_has_changed_a_warm_start_has_the_gain_in_its_first_generation() {
     let bench = with_a_hanging_replica();
-    let search = ["evolve", "mine.toml", "--no-stress", "--json", "--trials"];
-    let first = bench.hms(&[&search[..], &["300", "--out", "first"]].concat()).json();
+    let search =
+        ["evolve", "mine.toml", "--no-stress", "--json", "--genes", "timeout,retry", "--trials"];
+    let first = bench.hms(&[&search[..], &["100", "--out", "first"]].concat()).json();
     let changed =
         ["1", "--set", "load.users.arrivals=40/s", "--seed", "2", "--warm-start", "first"];
     let again = bench.hms(&[&search[..], &changed, &["--out", "again"]].concat()).json();

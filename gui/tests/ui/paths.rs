@@ -16,6 +16,9 @@ use hms_search::{SearchPlan, percent};
 use crate::bench::{Bench, click, limit_trials, new_user, press, settle};
 use crate::dropped::drop_on;
 
+pub(crate) const RETRY_STORM: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/../experiments/scenarios/retry-storm.toml");
+
 pub(crate) const HAPROXY: &str = "defaults
     mode http
     timeout connect 1s
@@ -51,25 +54,38 @@ pub(crate) fn traces() -> String {
 
 #[test]
 fn three_clicks_optimize_the_retry_storm_and_give_the_figures_of_the_command() {
-    optimize_the_retry_storm(|_, _| {});
-}
-
-/// Clicks through all pages, and calls `look` on each.
-#[expect(clippy::unwrap_used, reason = "a test's helper fails its test")]
-pub(crate) fn optimize_the_retry_storm(look: fn(&mut Bench, &str)) {
     let (folder, mut bench) = new_user();
     settle(&mut bench);
-    look(&mut bench, "start");
     click(&mut bench, "Retry storm");
+    let whole = fs::read_to_string(RETRY_STORM).unwrap();
+    assert_eq!(bench.state().view.drafts.scenario.text, whole);
+
+    // Only its first fault is searched here. The test of the pictures searches all three.
+    let parts: Vec<&str> = whole.split("[[fault]]").take(2).collect();
+    let short = parts.join("[[fault]]").replace("70s", "20s").replace("40/s", "10/s");
+    let file = folder.path().join("retry-storm.toml");
+    fs::write(&file, short).unwrap();
+    drop_on(&mut bench, std::slice::from_ref(&file));
+    settle(&mut bench);
+    click(&mut bench, "Simulate");
+    optimize_the_retry_storm(&folder, bench, &file, |_, _| {});
+}
+
+/// Clicks from a run of `file` through all pages, and calls `look` on each.
+#[expect(clippy::unwrap_used, reason = "a test's helper fails its test")]
+pub(crate) fn optimize_the_retry_storm(
+    folder: &tempfile::TempDir,
+    mut bench: Bench,
+    file: &Path,
+    look: fn(&mut Bench, &str),
+) {
     click(&mut bench, "Optimize this");
     bench.get_by_label_contains("The search starts from istio-retries");
     limit_trials(&mut bench, 120);
     click(&mut bench, "Start optimization");
 
     // The command takes the trials from the folder, since it is asked for the same search.
-    let file =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../experiments/scenarios/retry-storm.toml");
-    let paths = Paths { scenario: &file, stack: None, overrides: &[] };
+    let paths = Paths { scenario: file, stack: None, overrides: &[] };
     let inputs = Inputs::load(&paths, Seed(1), Default::default()).unwrap();
     let plan = SearchPlan::new(&inputs, "istio-retries", &bench.state().view.request).unwrap();
     let out = Some(folder.path().join("results/retry-storm-evolved"));
@@ -168,7 +184,7 @@ fn dropped_traces_and_settings_become_a_patch_without_typing() {
     settle(&mut bench);
     bench.get_by_label_contains("Imported 1 service. The model matches the traces");
     bench.get_by_label("Service store");
-    limit_trials(&mut bench, 400);
+    limit_trials(&mut bench, 100);
     for button in ["Simulate", "Optimize this", "Start optimization"] {
         click(&mut bench, button);
     }

@@ -11,7 +11,7 @@ use crate::bench::{Bench, click, new_user, settle};
 use crate::experiments::names_of_curves;
 use crate::imported::imported;
 use crate::optimize::self_healing;
-use crate::paths::optimize_the_retry_storm;
+use crate::paths::{RETRY_STORM, optimize_the_retry_storm};
 use crate::risks::review;
 
 /// Compares the page with its stored picture, and writes it at both sizes into `HMS_PICTURES`.
@@ -32,7 +32,11 @@ fn compare_picture(bench: &mut Bench, name: &str) {
 #[test]
 #[ignore = "needs Mesa's Vulkan renderer"]
 fn every_page_looks_like_its_picture() {
-    optimize_the_retry_storm(compare_picture);
+    let (folder, mut bench) = new_user();
+    settle(&mut bench);
+    compare_picture(&mut bench, "start");
+    click(&mut bench, "Retry storm");
+    optimize_the_retry_storm(&folder, bench, Path::new(RETRY_STORM), compare_picture);
 }
 
 #[test]
