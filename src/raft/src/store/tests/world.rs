@@ -381,7 +381,7 @@ fn check_requests_and_lock(seeds: u64) {
 
 #[test]
 fn requests_take_effect_once_and_a_lock_has_one_holder_whatever_is_lost() {
-    check_requests_and_lock(6);
+    check_requests_and_lock(15);
 }
 
 #[test]
