@@ -22,6 +22,8 @@
 //! - Network delays below 1 ms are not imposed, and clock faults shift only the stack's clock.
 //! - Hosts do not report a lack of cores, so `shedding.cpu_margin` does not act.
 #![cfg(target_os = "linux")]
+// A build of the whole workspace takes the unit tests from `tests/libraries`.
+#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer))))]
 
 mod agent;
 mod child;
