@@ -60,9 +60,15 @@ fn three_clicks_optimize_the_retry_storm_and_give_the_figures_of_the_command() {
     let whole = fs::read_to_string(RETRY_STORM).unwrap();
     assert_eq!(bench.state().view.drafts.scenario.text, whole);
 
-    // Only its first fault is searched here. The test of the pictures searches all three.
-    let parts: Vec<&str> = whole.split("[[fault]]").take(2).collect();
-    let short = parts.join("[[fault]]").replace("70s", "20s").replace("40/s", "10/s");
+    // The storm alone, at a quarter of the size. The test of the pictures searches the whole.
+    let (system, _) = whole.split_once("[[fault]]").unwrap();
+    let (_, slow_database) = whole.rsplit_once("[[fault]]").unwrap();
+    let short = format!("{system}[[fault]]{slow_database}")
+        .replace("70s", "33s")
+        .replace("45s", "8s")
+        .replace("40/s", "10/s")
+        .replace("workers = 4\n", "workers = 1\n")
+        .replace("queue = 256", "queue = 64");
     let file = folder.path().join("retry-storm.toml");
     fs::write(&file, short).unwrap();
     drop_on(&mut bench, std::slice::from_ref(&file));
@@ -184,7 +190,7 @@ fn dropped_traces_and_settings_become_a_patch_without_typing() {
     settle(&mut bench);
     bench.get_by_label_contains("Imported 1 service. The model matches the traces");
     bench.get_by_label("Service store");
-    limit_trials(&mut bench, 100);
+    limit_trials(&mut bench, 400);
     for button in ["Simulate", "Optimize this", "Start optimization"] {
         click(&mut bench, button);
     }
