@@ -108,10 +108,10 @@ fn a_run_has_the_reason_and_the_times_to_detect_of_the_command() {
     bench.get_by_label(&format!("Why: {}", diagnosis.unwrap().sentence));
     click(&mut bench, "Inspect");
     assert_eq!(
-        chronicle.episodes[0].detection_seconds, None,
+        chronicle.episodes[2].detection_seconds, None,
         "no objective counts so short a stall"
     );
     bench.get_by_label(&hms_gui::figures::seconds(
-        chronicle.incidents.number("detection_s").unwrap()[0],
+        chronicle.incidents.number("detection_s").unwrap()[2],
     ));
 }
