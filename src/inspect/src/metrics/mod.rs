@@ -133,14 +133,17 @@ impl RunMetrics {
         if manifest.live {
             return Err(MetricsError::Live);
         }
-        let trial = counting(&stored_inputs(&results)?);
+        let inputs = stored_inputs(&results)?;
+        let trial = counting(&inputs);
         let mut simulation = trial.simulation();
         let metrics = read(&trial, &mut simulation, sampling, watch)?;
         let is_same = if metrics.end() == trial.limits().until {
             simulation.hash().to_string() == manifest.trace_hash
         } else {
-            // No stored hash covers the events after the last whole chunk.
+            // No stored hash covers the events after the last whole chunk. Between two releases,
+            // the run id shows a change of the stack's parameters.
             manifest.hms_version == Build::default().version
+                && manifest.run_id == inputs.run_id()
                 && results.chunk_hashes()?.starts_with(simulation.chunk_hashes())
         };
         Ok(RunMetrics { recomputed_from: (!is_same).then(|| manifest.build()), ..metrics })
