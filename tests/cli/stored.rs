@@ -454,11 +454,17 @@ fn a_stored_run_with_a_script_keeps_its_figures_and_its_script_runs_today() {
 }
 
 #[test]
-fn an_interrupted_search_of_a_release_has_its_tables_and_is_finished_today() {
+fn an_interrupted_search_of_a_release_has_its_tables_and_starts_anew_only_on_request() {
     let bench = extracted("results-3afab48b");
     assert!(bench.hms(&["export", "unfinished", "--table", "history"]).ok().lines().count() > 1);
 
     let search = "evolve stalls.toml --genes supervisor --trials 100 --no-stress";
-    let answer = json_of(&bench, &format!("{search} --out unfinished --resume"));
+    let resume = format!("{search} --out unfinished --resume");
+    let before = fs::read(bench.path("unfinished/history.parquet")).unwrap();
+    bench.hms(&resume.split(' ').collect::<Vec<_>>()).fails(2, &["version of hms", "--fresh"]);
+    assert!(fs::read(bench.path("unfinished/history.parquet")).unwrap() == before);
+
+    // Its trials are those of another simulator.
+    let answer = json_of(&bench, &format!("{search} --out unfinished --fresh"));
     assert_eq!(answer["verdict"], "confirmed", "{answer:#}");
 }
