@@ -224,7 +224,9 @@ def main() -> None:
                 print(f"scenario {case.number}, fault {fault} ({case.kinds[fault]})")
                 print("  simulated:", ", ".join(expected) or "nothing")
                 print("  live:     ", ", ".join(seen) or "nothing")
-    print(f"{agreed} of {faults} faults get the same decisions; for {idle} of these, there is none.")
+    print(
+        f"{agreed} of {faults} faults get the same decisions; for {idle} of these, there is none."
+    )
     sys.exit(agreed < AGREEMENT_MIN * faults)
 
 
