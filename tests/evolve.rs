@@ -252,6 +252,7 @@ fn a_search_drops_the_hasty_probe_that_the_faults_of_the_quickstart_reward() {
     let campaign = r#"
         version = 1
         scenarios = ["quickstart.toml"]
+        stack = "eager.toml"
         genes = ["supervisor.probe_every"]
         objectives = ["error_rate", "time_to_detect"]
         presets = []
@@ -261,6 +262,8 @@ fn a_search_drops_the_hasty_probe_that_the_faults_of_the_quickstart_reward() {
     "#;
     let scenario = include_str!("../experiments/scenarios/quickstart.toml");
     fs::write(folder.path().join("quickstart.toml"), scenario).unwrap();
+    // The probe does harm only where a restart follows it at once.
+    fs::write(folder.path().join("eager.toml"), "supervisor.start_patience = 0").unwrap();
     fs::write(folder.path().join("probe.toml"), campaign).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_hms"));
     let found = json(
