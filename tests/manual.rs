@@ -166,13 +166,13 @@ fn the_tutorial_for_researchers_and_the_readme_print_what_they_show_and_the_sear
     let number = |path: &str| answer.pointer(path).unwrap().as_f64().unwrap();
     let named = ["baseline", "objective", "verdict"].map(|key| answer[key].as_str().unwrap());
     assert_eq!(named, ["full", "error_rate", "confirmed"], "{answer:#}");
-    assert!(number("/improvement/low") >= 0.15, "{answer:#}");
     assert!(number("/generations") <= 100.0);
     assert!(answer["changes"].as_array().unwrap().iter().all(|one| one["setting"] != "replicas"));
     let line = "hms compare self-healing --stack results/self-healing-evolved --stack hasty.toml --seeds 8 --json";
     let comparison: serde_json::Value = reader.run(line).parse().unwrap();
     let of_haste = &comparison["setbacks"][0];
     assert!(of_haste["figure"] == "errors" && of_haste["is_significant"] == true, "{of_haste}");
+    assert!(number("/improvement/low") >= 0.15, "{answer:#}");
 }
 
 #[test]
