@@ -89,10 +89,17 @@ fn the_kubelet_does_not_kill_a_process_that_answers_its_last_probe_in_time() {
         // Behind the workers, a full queue would refuse the probes at once.
         example.service = "health = 'thread'";
         let probes = example.stack.probes;
-        let periods = (probes.liveness_failure_threshold - 1) * probes.liveness_period_seconds;
-        let seconds = f64::from(periods + probes.liveness_timeout_seconds);
-        let stall = fault(HANG, example.between(0.0, 10.0), seconds - 0.01);
-        never("a recovery", &recoveries(&example.run(seconds + 12.0, &[stall])))
+        let period = probes.liveness_period_seconds.max(probes.liveness_timeout_seconds);
+        let seconds = f64::from((probes.liveness_failure_threshold + 2) * period);
+
+        // A lasting hang shows when the last probe times out.
+        let failed = times(&example.run(seconds, &[fault(HANG, 0.0, FOR_EVER)]), |kind| {
+            matches!(kind, TraceKind::Stack { record: Record::AgentFailed { .. }, .. })
+        });
+        prop_assert!(failed.is_empty() != probes.liveness, "{failed:?}");
+
+        let stall = fault(HANG, 0.0, failed.first().unwrap_or(&seconds) - 0.01);
+        never("a recovery", &recoveries(&example.run(seconds, &[stall])))
     });
 }
 
