@@ -113,7 +113,8 @@ def plot(runs: Runs, methods: list[str], path: Path) -> None:
                 continue
             means = [fmean(runs[problem, method, budget]) for budget in BUDGETS]
             is_rule = all(
-                runs[name, method, BUDGETS[0]] == runs[name, method, BUDGETS[-1]] for name in UNSEEN
+                runs.get((name, method, BUDGETS[0])) == runs.get((name, method, BUDGETS[-1]))
+                for name in UNSEEN
             )
             panel.plot(
                 BUDGETS,
@@ -143,14 +144,17 @@ def main() -> None:
     options = parser.parse_args()
     runs = read(options.runs)
     variants = [method for method in methods_on(runs, DEVELOPED_ON) if "-without-" in method]
-    for problems in (UNSEEN, DEVELOPED_ON):
+    for group in (UNSEEN, DEVELOPED_ON):
+        # Ranks need the same methods on every problem.
+        most = max(len(methods_on(runs, (name,))) for name in group)
+        problems = tuple(name for name in group if len(methods_on(runs, (name,))) == most)
         methods = [method for method in methods_on(runs, problems) if method not in variants]
         if OURS in methods:
             print(table(runs, problems, methods), end="\n\n")
     if variants:
         print(ablation(runs, variants))
     if options.plot:
-        plot(runs, methods_on(runs, UNSEEN), options.plot)
+        plot(runs, methods_on(runs, UNSEEN[:1]), options.plot)
 
 
 if __name__ == "__main__":
