@@ -148,7 +148,6 @@ fn an_excerpt_gets_the_figures_and_rows_that_are_printed() {
 }
 
 #[test]
-#[ignore = "takes a minute"]
 fn the_tutorial_for_sres_prints_what_it_shows() {
     assert!(Reader::new().follow("docs/tutorial.md", Blocks::All) > 5);
 }
@@ -194,7 +193,6 @@ fn the_tutorial_of_a_new_detector_ends_in_its_figure_and_a_bundle_that_reproduce
 }
 
 #[test]
-#[ignore = "takes a minute"]
 fn the_guides_print_what_they_show() {
     let mut checked = 0;
     for entry in fs::read_dir(Path::new(REPOSITORY).join("docs")).unwrap() {

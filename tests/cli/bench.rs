@@ -3,7 +3,6 @@
 use super::Bench;
 
 #[test]
-#[ignore = "takes a minute"]
 fn the_table_of_optimizers_holds_our_figures_beside_others() {
     let bench = Bench::new();
     let ended = bench.hms(&["bench", "optimizers", "--seeds", "1", "--json"]);

@@ -75,7 +75,6 @@ fn interrupted_sweep(bench: &Bench) -> Ended {
 }
 
 #[test]
-#[ignore = "takes a minute"]
 fn a_shop_is_described_run_changed_swept_interrupted_compared_and_exported() {
     let bench = Bench::new();
     // An editor of Windows saves UTF-16 with a byte-order mark.

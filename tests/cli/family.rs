@@ -133,7 +133,6 @@ target = { service = "api", replica = "random" }
 "#;
 
 #[test]
-#[ignore = "takes a minute"]
 fn a_large_system_is_searched_on_a_scaled_model_and_judged_at_full_size() {
     let bench = Bench::new();
     bench.write("large.toml", LARGE);

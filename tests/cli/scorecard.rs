@@ -100,7 +100,6 @@ fn a_scenario_that_is_not_there_is_a_wrong_input() {
 }
 
 #[test]
-#[ignore = "takes a minute"]
 fn without_a_scenario_the_reference_suite_measures_the_full_stack() {
     let bench = Bench::new();
     // A file with the name of a built-in scenario must not take its place.

@@ -130,7 +130,6 @@ fn compare_sets_a_value_in_both_stacks() {
 }
 
 #[test]
-#[ignore = "takes a minute"]
 fn three_algorithms_are_compared_over_five_search_seeds_by_one_command() {
     let bench =
         with_campaign(&format!("{SEARCH}algorithms = ['guided', 'nsga2', 'random']\ntrials = 50"));

@@ -143,7 +143,6 @@ fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
 }
 
 #[test]
-#[ignore = "takes a minute"]
 fn a_search_without_a_change_names_controls_and_draws_no_before_and_after() {
     let (_folder, mut bench) = self_healing();
     bench.state_mut().view.request.genes = vec!["ladder.isolation_first".to_owned()];

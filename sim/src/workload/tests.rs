@@ -199,7 +199,6 @@ fn every_open_load() -> Vec<Arrivals> {
 }
 
 #[test]
-#[ignore = "takes a minute"]
 fn a_surge_multiplies_the_arrivals_in_its_window_and_no_others() {
     let surge = [surge(500, 1_000, 2.5)];
     for shape in every_open_load() {

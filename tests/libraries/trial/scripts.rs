@@ -73,7 +73,6 @@ fn the_action_that_a_script_returns_is_taken() {
 }
 
 #[test]
-#[ignore = "takes a minute"]
 fn the_supervisor_survives_any_sequence_of_actions() {
     let any = "fn recover(failure) { failure.actions[to_int(random() * failure.actions.len())] }";
     let swarm = include_str!("../../../experiments/scenarios/swarm.toml");

@@ -71,7 +71,6 @@ fn bench(campaign: &str) -> Bench {
 }
 
 #[test]
-#[ignore = "takes a minute"]
 fn a_search_goes_through_a_change_with_its_best_preset_there_and_resumes() {
     let short = FOLLOWED
         .replace("generations = 14", "generations = 3")

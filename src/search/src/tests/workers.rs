@@ -51,7 +51,6 @@ fn workers_run_all_trials_of_a_campaign_also_those_of_its_presets() {
 }
 
 #[test]
-#[ignore = "takes a minute"]
 fn a_search_whose_workers_die_resumes_and_ends_as_on_one_machine() {
     let scenario = fixture::SCENARIO.replace("[[service]]", "[[service]]\nerrors = 0.3");
     let request = Request { trials: Some(1), no_stress: true, ..Request::default() };

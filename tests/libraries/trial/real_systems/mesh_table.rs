@@ -234,7 +234,6 @@ fn shops() -> Vec<Case> {
 }
 
 #[test]
-#[ignore = "takes a minute"]
 fn the_real_harms_are_predicted_and_most_error_rates_are_within_their_tolerance() {
     let cases = storm().into_iter().chain(shops());
     let results: Vec<_> = cases.map(|case| (case.simulate(), case)).collect();

@@ -61,7 +61,6 @@ fn each_component_that_acts_lowers_the_error_rate_in_an_ordinary_scenario() {
 }
 
 #[test]
-#[ignore = "takes a minute"]
 fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack() {
     for (settings, scenario) in [
         ("placement = { cancel = false, move_back = false, load_max = 1 }", "slow-starter-pauses"),

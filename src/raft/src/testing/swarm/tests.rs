@@ -206,7 +206,6 @@ fn check_shrinking(mutant: Mutant, fewest: usize) {
 }
 
 #[test]
-#[ignore = "takes a minute"]
 fn a_failure_of_five_servers_becomes_a_case_of_at_most_twice_the_fewest_steps() {
     // Each of two leaders campaigns and writes its vote.
     check_shrinking(Mutant::HalfIsEnough, 2 * 2);
