@@ -16,6 +16,7 @@ mod doctor;
 mod evidence;
 mod export;
 mod family;
+mod fault_grid;
 mod files;
 mod gui;
 mod healing;

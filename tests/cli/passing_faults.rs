@@ -35,7 +35,7 @@ backend web
     server b 127.0.0.1:82
 ";
 
-fn imported(files: &[(&str, &str)]) -> Bench {
+pub(super) fn imported(files: &[(&str, &str)]) -> Bench {
     let bench = Bench::new();
     let mut line = vec!["import", "--out", "my.toml"];
     for (name, text) in files {
@@ -48,7 +48,7 @@ fn imported(files: &[(&str, &str)]) -> Bench {
 
 /// The first finding of a review that fails.
 #[track_caller]
-fn harm(bench: &Bench, file: &str, text: &str) -> Value {
+pub(super) fn harm(bench: &Bench, file: &str, text: &str) -> Value {
     bench.write(file, text);
     let ended = bench.hms(&["review", "my.toml", "--with", file, "--json"]);
     ended.fails(7, &[]);

@@ -65,7 +65,7 @@ fn review(bench: &Bench, manifests: &str, more: &[&str], verdict: &str) -> Value
 }
 
 #[track_caller]
-fn assert_replays(bench: &Bench, finding: &Value) {
+pub(super) fn assert_replays(bench: &Bench, finding: &Value) {
     let command = finding["replay"].as_str().unwrap().replace('\'', "") + " --json";
     let run = bench.hms(&Vec::from_iter(command.split(' ').skip(1))).json();
     assert_eq!(run["objectives"]["client_loss"]["value"], finding["replay_error_rate"]);

@@ -30,10 +30,10 @@ files are of another system; 1 a trial failed; 130 interrupted.
 --json prints one object, in which a place is { file, line }:
   scenario, verdict (risks, unchanged, no_harm_found, not_judged, harm), headline, trials, services_left_out,
   markdown (what --markdown prints),
-  findings: [{ kind (new, better, risk), harm (collapse, errors, duplicate_writes, latency, lost_replicas), entry, cell,
+  findings: [{ kind (new, better, risk), harm (collapse, errors, duplicate_writes, latency, lost_replicas, restarts), entry, cell,
     sentence, cost, before, after, why, setting, place, replay, replay_error_rate, accept }],
   changes: [{ id, text, place, is_accepted }], blocked, not_judged, notes: [{ text, place }],
-  cells: [{ service, fault, cases, before, after (error rates), differs, is_harmed, is_scaled, is_long }]";
+  cells: [{ service, fault, fault_seconds, cases, before, after (error rates), differs, is_harmed, is_scaled, is_long }]";
 
 /// Maps which faults hurt users, and judges a change of your settings.
 #[derive(Debug, clap::Args)]

@@ -204,7 +204,7 @@ fn unsupported(scenario: &Scenario) -> Vec<String> {
             others.join(", ")
         ));
     }
-    for kind in [
+    let simulated = [
         EpisodeKind::Down,
         EpisodeKind::Errors,
         EpisodeKind::Stuck,
@@ -214,8 +214,9 @@ fn unsupported(scenario: &Scenario) -> Vec<String> {
         EpisodeKind::SlowCheck,
         EpisodeKind::FailFast,
         EpisodeKind::Drain,
-    ] {
-        if episodes.as_ref().is_some_and(|episodes| episodes.rate(kind) > 0.0) {
+    ];
+    for kind in EpisodeKind::ALL.iter().filter(|kind| kind.is_rare() || simulated.contains(kind)) {
+        if episodes.as_ref().is_some_and(|episodes| episodes.rate(*kind) > 0.0) {
             reasons.push(format!("episodes.{}: this is only simulated; leave it out", kind.name()));
         }
     }

@@ -211,7 +211,7 @@ fn place_ui(ui: &mut Ui, place: Option<&Place>) {
 /// Returns the cell that was clicked.
 fn matrix_ui(ui: &mut Ui, review: &Review, selected: usize) -> Option<usize> {
     let columns = review.columns();
-    let cells = Vec::from_iter(review.cells.iter().enumerate());
+    let cells = review.matrix();
     let mut rows =
         Vec::from_iter(cells.chunk_by(|(_, cell), (_, next)| cell.service == next.service));
     let whole = rows.remove(0);

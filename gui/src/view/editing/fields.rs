@@ -80,10 +80,15 @@ const IMPORTED: &str = "# Written by `hms import`";
 const ASSUMED_DEFAULTS: [&str; 4] = ["queue", "startup", "abandoned", "health"];
 
 /// The label of a key of the scenario.
-fn label(key: &str) -> &str {
-    if let Some(kind) = EpisodeKind::ALL.into_iter().find(|kind| kind.name() == key) {
-        return episode_label(kind);
-    }
+fn label(key: &str) -> String {
+    let Some(kind) = EpisodeKind::ALL.into_iter().find(|kind| kind.name() == key) else {
+        return fixed_label(key).to_owned();
+    };
+    let (first, rest) = kind.clause().split_at(1);
+    first.to_uppercase() + rest
+}
+
+fn fixed_label(key: &str) -> &str {
     match key {
         "replicas" => "Replicas",
         "workers" => "Workers per replica",
@@ -115,27 +120,6 @@ fn label(key: &str) -> &str {
         "answered" => "Success rate",
         "outage" => "Longest outage",
         other => other,
-    }
-}
-
-fn episode_label(kind: EpisodeKind) -> &'static str {
-    match kind {
-        EpisodeKind::Down => "A replica is down",
-        EpisodeKind::Hang => "A replica hangs",
-        EpisodeKind::Gray => "A replica returns errors",
-        EpisodeKind::SlowReplica => "A replica is slow",
-        EpisodeKind::SlowService => "A service is slow",
-        EpisodeKind::Errors => "Some calls fail",
-        EpisodeKind::Stuck => "Some calls get stuck",
-        EpisodeKind::Surge => "The load surges",
-        EpisodeKind::Pair => "Two faults overlap",
-        EpisodeKind::Release => "A service is updated",
-        EpisodeKind::Stall => "A replica stalls",
-        EpisodeKind::ServiceStall => "A service stalls",
-        EpisodeKind::SlowStart => "A start is slow",
-        EpisodeKind::SlowCheck => "Health checks are slow",
-        EpisodeKind::FailFast => "A replica fails at once",
-        EpisodeKind::Drain => "Nodes are drained",
     }
 }
 
@@ -488,7 +472,7 @@ impl<'a> Fields<'a> {
         };
         Some(Field {
             key: Key::Scenario(vec![place], path),
-            label: label(&key).to_owned(),
+            label: label(&key),
             value,
             input: input(&key, schema),
             assumed: comment.or(is_assumed.then_some("")).map(str::to_owned),

@@ -243,7 +243,7 @@ impl Writer<'_> {
         if self.options.has_faults && !loads.is_empty() {
             let comment = "Each seed draws one fault, at any service. These are relative rates.";
             self.out.table("[episodes]", comment);
-            for kind in EpisodeKind::ALL {
+            for kind in EpisodeKind::ALL.into_iter().filter(|kind| !kind.is_rare()) {
                 if self.has_workloads || !needs_pods(kind) {
                     self.out.set_with(kind.name(), 1, "assumed");
                 }
@@ -591,20 +591,5 @@ fn exponential(mean: f64) -> String {
 
 /// Whether the episode needs manifests. Without them, a slow start is only a replica that is down.
 fn needs_pods(kind: EpisodeKind) -> bool {
-    match kind {
-        EpisodeKind::Release | EpisodeKind::SlowStart | EpisodeKind::Drain => true,
-        EpisodeKind::Down
-        | EpisodeKind::Hang
-        | EpisodeKind::Gray
-        | EpisodeKind::SlowReplica
-        | EpisodeKind::SlowService
-        | EpisodeKind::Errors
-        | EpisodeKind::Stuck
-        | EpisodeKind::Surge
-        | EpisodeKind::Pair
-        | EpisodeKind::Stall
-        | EpisodeKind::ServiceStall
-        | EpisodeKind::SlowCheck
-        | EpisodeKind::FailFast => false,
-    }
+    matches!(kind, EpisodeKind::Release | EpisodeKind::SlowStart | EpisodeKind::Drain)
 }

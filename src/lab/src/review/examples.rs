@@ -21,6 +21,7 @@ pub(super) fn symptom(figure: Figure) -> &'static str {
         Figure::DuplicateWrites => "Writes are executed twice",
         Figure::Latency => "Requests take much longer",
         Figure::LostReplicas => "Replicas do not come back",
+        Figure::Restarts => "Replicas are restarted needlessly",
     }
 }
 
@@ -67,6 +68,8 @@ pub(super) fn cell(
     Cell {
         service: own.service.clone(),
         fault: own.fault,
+        fault_seconds: own.length.map(|length| length.as_secs_f64()),
+        is_added: own.is_added,
         cases: grid.readings(sides[0], site).len(),
         before: mean(&sides[0]),
         after: sides.get(1).map(mean),
@@ -131,7 +134,7 @@ impl Replay {
                 let (service, reason) = self.failed_at.as_ref()?;
                 Some(format!("Most failures are at {service}: {reason}."))
             }),
-            Figure::Latency | Figure::LostReplicas => self.mechanism.clone(),
+            Figure::Latency | Figure::LostReplicas | Figure::Restarts => self.mechanism.clone(),
             Figure::DuplicateWrites => None,
         }
     }

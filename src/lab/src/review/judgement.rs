@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use hms_inputs::Inputs;
 use hms_machine::sort::SharedSort;
 use hms_study::outcomes::{
-    Examination, Fault, Figure, Grid, Reach, Side, Size, Suspicion, Table, Test, ranked,
+    Examination, Fault, Figure, Grid, Reach, Side, Suspicion, Table, Test, ranked,
 };
 
 use super::edits::{self, Edit};
@@ -98,7 +98,8 @@ impl<'g, 'a> Judgement<'g, 'a> {
         }
         // So far, `cell` is a position among all sites. The result lists only those that were tried.
         for finding in &mut findings {
-            finding.cell = sites.partition_point(|site| *site < finding.cell);
+            finding.cell =
+                sites.iter().position(|site| *site == finding.cell).expect("it was tried");
         }
         let cells = sites.iter().map(|site| self.cell(*site, &worse)).collect();
         Ok((cells, findings))
@@ -257,14 +258,9 @@ impl<'g, 'a> Judgement<'g, 'a> {
         let mut whole = Grid::new(table, model, Reach::whole(model))?;
         let sides =
             [whole.side(&self.subject.version(&[])?)?, whole.side(&self.subject.version(open)?)?];
-        let original = &grid.sites[site];
-        let site = whole
-            .position(original.fault, original.service.as_deref())
-            .expect("the whole has every site");
+        let site = whole.adopt(&grid.sites[site]);
         let entry = whole.entries().iter().position(|name| *name == grid.entries()[entry]);
         let entry = entry.expect("the whole has every entry");
-        whole.sites[site].is_long = original.is_long;
-        whole.sites[site].size = Size::Whole;
         let mut case = 0;
         loop {
             whole.run(&sides, [(site, case + 1)])?;

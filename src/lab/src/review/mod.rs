@@ -39,7 +39,7 @@ use hms_inputs::shell::quoted;
 pub use hms_interop::source::Place;
 use hms_machine::format::counted;
 use hms_study::cache::Cache;
-use hms_study::outcomes::{Examination, Grid, Reach, Table, note_on_missing_episodes};
+use hms_study::outcomes::{Examination, Grid, Reach, Table, Touch, note_on_missing_episodes};
 pub use hms_study::outcomes::{Fault, Figure};
 use hms_study::remedies::{advice_on_probes, note_on_placement};
 use hms_study::trials::Step;
@@ -235,13 +235,15 @@ fn review_proposal(
 }
 
 /// The positions of the groups to judge: those that are not accepted, and that some request
-/// reaches. A group that no request reaches gets a remark in `not_judged`.
+/// reaches or that can restart a replica. Any other group gets a remark in `not_judged`.
 fn reached_groups(model: &Inputs, groups: &[Group], not_judged: &mut Vec<Remark>) -> Vec<usize> {
     let mut open = Vec::new();
     for (position, group) in
         groups.iter().enumerate().filter(|(_, group)| !group.change.is_accepted)
     {
-        if Reach::of(model, &Vec::from_iter(group.touches())).has_users(model.scenario()) {
+        let touches: Vec<_> = group.touches().collect();
+        let has_users = Reach::of(model, &touches).has_users(model.scenario());
+        if has_users || touches.iter().any(Touch::can_restart) {
             open.push(position);
         } else {
             let text = format!(

@@ -52,15 +52,36 @@ impl Review {
         object
     }
 
+    /// The cells of the matrix with their positions: one for each service and kind of fault. A cell
+    /// beyond the model's own episodes appears only with harm or a finding.
+    pub fn matrix(&self) -> Vec<(usize, &Cell)> {
+        let cells: Vec<_> = self.cells.iter().enumerate().collect();
+        let mut shown = Vec::new();
+        for lengths in cells.chunk_by(|(_, cell), (_, next)| {
+            cell.service == next.service && cell.fault == next.fault
+        }) {
+            let harmed = lengths.iter().find(|(_, cell)| cell.is_harmed);
+            let found = (lengths.iter())
+                .find(|(position, _)| self.findings.iter().any(|found| found.cell == *position));
+            let usual = lengths.iter().find(|(_, cell)| !cell.is_added);
+            shown.extend(harmed.or(found).or(usual));
+        }
+        shown
+    }
+
+    fn shown_cells(&self) -> impl Iterator<Item = &Cell> {
+        self.matrix().into_iter().map(|(_, cell)| cell)
+    }
+
     /// The kinds of fault that affect a single service.
     pub fn columns(&self) -> Vec<Fault> {
-        let of_services = self.cells.iter().filter(|cell| cell.service.is_some());
+        let of_services = self.shown_cells().filter(|cell| cell.service.is_some());
         Vec::from_iter(BTreeSet::from_iter(of_services.map(|cell| cell.fault)))
     }
 
     /// What the figures of the matrix are, and those of the whole system.
     pub fn caption(&self) -> String {
-        let whole = self.cells.iter().filter(|cell| cell.service.is_none());
+        let whole = self.shown_cells().filter(|cell| cell.service.is_none());
         let whole =
             Vec::from_iter(whole.map(|cell| format!("{} {}", cell.fault.title(), cell.marked())));
         let marks = if self.changes.is_empty() {
@@ -81,10 +102,17 @@ impl Review {
                 counted(count, "service")
             ),
         };
+        let further = match self.cells.len() - self.matrix().len() {
+            0 => String::new(),
+            count => format!(
+                "\nAlso tried: {} with rare faults or other lengths, which --json lists.",
+                counted(count, "cell")
+            ),
+        };
         let missing =
             self.missing_episodes.as_ref().map_or_else(String::new, |note| format!("{note}\n"));
         format!(
-            "{missing}Users' error rate in % over a run with one fault{marks}.{size}{left_out}\nWhole system: {}.",
+            "{missing}Users' error rate in % over a run with one fault{marks}.{size}{further}{left_out}\nWhole system: {}.",
             whole.join("; ")
         )
     }
@@ -94,13 +122,14 @@ impl Review {
         let columns = self.columns();
         let headings = ["service"].into_iter().chain(columns.iter().map(|fault| fault.title()));
         let mut rows = vec![headings.map(str::to_owned).collect()];
-        for cells in self.cells.chunk_by(|cell, next| cell.service == next.service) {
+        let shown: Vec<_> = self.shown_cells().collect();
+        for cells in shown.chunk_by(|cell, next| cell.service == next.service) {
             let Some(service) = cells[0].service.clone() else { continue };
             let text = |fault: &Fault| {
                 cells
                     .iter()
                     .find(|cell| cell.fault == *fault)
-                    .map_or_else(|| "–".to_owned(), Cell::marked)
+                    .map_or_else(|| "–".to_owned(), |cell| cell.marked())
             };
             rows.push([service].into_iter().chain(columns.iter().map(text)).collect());
         }

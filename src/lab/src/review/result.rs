@@ -62,6 +62,11 @@ pub struct Cell {
     pub service: Option<String>,
     /// The kind.
     pub fault: Fault,
+    /// The length of its faults, if that follows from the changed settings.
+    pub fault_seconds: Option<f64>,
+    /// Whether it is beyond the model's own episodes: a rare kind, or another length.
+    #[serde(skip)]
+    pub is_added: bool,
     /// The number of its cases.
     pub cases: usize,
     /// The mean error rate of their runs, of all users that the change can reach.

@@ -88,7 +88,8 @@ pub struct TracedCalls {
 
 /// Each seed draws one episode: a kind of fault, its service, strength and length. The values are
 /// relative rates. A kind that is 0 or not stated is left out; an empty table has the kinds from
-/// `down` to `pair`. All ranges are assumed.
+/// `down` to `pair`. The kinds from `outage` on are rare: a change is judged under them unless they
+/// are 0. All ranges are assumed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "episodes")]
@@ -133,4 +134,43 @@ pub struct Episodes {
     /// The hosts of one or two replicas are drained, as in an upgrade. Only Kubernetes acts on it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drain: Option<f64>,
+    /// A service or dependency refuses all connections.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outage: Option<f64>,
+    /// All calls to a service or dependency fail at once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub broken_service: Option<f64>,
+    /// All replicas of a service or dependency hang.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub service_hang: Option<f64>,
+    /// One route fails at once at all replicas, as after a bad migration.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub broken_route: Option<f64>,
+    /// 20 to 80 % of the calls to one route fail.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub flaky_route: Option<f64>,
+    /// One route is late by 2 to 10 % of the time that users wait.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub slow_route: Option<f64>,
+    /// One route does not respond while users wait.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stuck_route: Option<f64>,
+    /// A host or zone crashes, and boots again.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub host_down: Option<f64>,
+    /// A host or zone loses 2 to 20 % of its packets.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lossy_host: Option<f64>,
+    /// The cores of a host or zone run at 10 to 50 % of their speed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub slow_host: Option<f64>,
+    /// A host or zone pauses, and loses nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub host_pause: Option<f64>,
+    /// How long each fault lasts. Default: drawn, for most kinds 15 to 40 % of the run.
+    #[serde(rename = "for", skip_serializing_if = "Option::is_none")]
+    pub length: Option<Time>,
+    /// The only service that has faults. Default: any that gets requests.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub service: Option<String>,
 }

@@ -21,7 +21,8 @@ pub use crate::file::{Abandoned, Fixed, Flaw, Health, SwarmKind};
 pub use cache::{CacheStep, LookAside};
 pub use cluster::{Clock, Cluster, Disk, Host, HostChange, Rack, Zone};
 pub use family::{
-    Assumption, Episode, EpisodeKind, Episodes, Family, Queue, TracedCalls, TracedService,
+    Assumption, Episode, EpisodeKind, Episodes, Family, Queue, Route, TracedCalls, TracedService,
+    grid,
 };
 pub use fault::{
     Aftermath, Condition, DiskFailure, Fault, FaultClass, FaultFacts, FaultKind, FaultScope,

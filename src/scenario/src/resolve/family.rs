@@ -251,7 +251,20 @@ impl Resolver<'_> {
             stated.slow_check,
             stated.fail_fast,
             stated.drain,
+            stated.outage,
+            stated.broken_service,
+            stated.service_hang,
+            stated.broken_route,
+            stated.flaky_route,
+            stated.slow_route,
+            stated.stuck_route,
+            stated.host_down,
+            stated.lossy_host,
+            stated.slow_host,
+            stated.host_pause,
         ];
+        let mut excluded = EpisodeKind::ALL.to_vec();
+        excluded.retain(|kind| rates[*kind as usize] == Some(0.0));
         let is_empty = rates.iter().all(Option::is_none);
         let rates = EpisodeKind::ALL
             .map(|kind| rates[kind as usize].unwrap_or(f64::from(is_empty && kind.is_default())));
@@ -264,17 +277,34 @@ impl Resolver<'_> {
                 &place.key(kind.name()),
             );
         }
+        if let Some(seconds) = stated.length.map(|length| length.0.as_secs_f64()) {
+            self.require(seconds > 0.0, seconds, "a time above 0", &place.key("for"));
+        }
+
         let services = &scenario.services;
         let is_own = |id: &ServiceId| !services[id.index()].external;
         // An external service that no other one calls stands for clients.
         let calls = || services.iter().flat_map(model::Service::calls);
-        let called: Vec<ServiceId> = (0..services.len())
+        let mut called: Vec<ServiceId> = (0..services.len())
             .map(ServiceId::from_index)
             .filter(|id| shares[id.index()].iter().any(|share| *share > 0.0))
             .filter(|id| is_own(id) || calls().any(|call| call.service == *id))
             .collect();
+        let service =
+            stated.service.as_ref().and_then(|name| self.service_id(name, &place.key("service")));
+        if let Some(only) = service {
+            called = vec![only];
+        }
+
+        let routes = scenario.routes();
         let episodes = model::Episodes {
             rates,
+            excluded,
+            service,
+            routed: called.iter().copied().filter(|id| !routes[id.index()].is_empty()).collect(),
+            routes,
+            has_several_hosts: scenario.cluster.hosts.len() > 1,
+            length: stated.length.map(|length| length.0),
             own: called.iter().copied().filter(is_own).collect(),
             called,
             patience: scenario.loads.iter().map(|load| load.deadline).max().unwrap_or_default(),

@@ -187,7 +187,7 @@ impl Criteria {
             }
             Figure::DuplicateWrites => self.allows_duplicates,
             Figure::Latency => condition.is_some() && self.trades(Constraint::TailLatency),
-            Figure::Collapse | Figure::LostReplicas => false,
+            Figure::Collapse | Figure::LostReplicas | Figure::Restarts => false,
         }
     }
 

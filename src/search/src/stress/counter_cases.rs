@@ -1,16 +1,19 @@
-//! The faults that the table of settings names as the price of a candidate's changes.
+//! The cells of the grid that the table of settings names as the price of a candidate's changes.
 
 use std::collections::BTreeSet;
 
+use hms_scenario::model::EpisodeKind;
+use hms_scenario::model::grid::{Failure, Length, Part};
 use hms_settings::CounterCase;
-use hms_study::outcomes::ranked;
+use hms_study::outcomes::{Reactions, Touch, ranked};
 
 use super::faults::{Fault, FaultSpace, LEVELS, Site};
 use crate::genes::space::{Changes, Space};
 
 /// A change of many services meets its counter-cases at so many of them, the busiest first.
 const SERVICES_MAX: usize = 3;
-/// A fault that passes tells two waits apart only if it ends between them, so it has several levels.
+/// A stall or a delay tells two waits apart only if it ends between them. Adaptive detectors have
+/// no fixed wait, so these faults are tried at several levels.
 const PASSING_LEVELS: [u8; 4] = [3, 6, 12, LEVELS];
 
 /// The counter-cases of all changes, at the services that they touch.
@@ -19,54 +22,68 @@ pub(crate) fn counter_cases(faults: &FaultSpace, space: &Space, changes: &Change
     let mut sites = BTreeSet::new();
     for (&gene, &value) in changes {
         let gene = &space.genes[gene];
-        let services = ranked(gene.services.iter().copied(), |at| rates[*at].iter().sum());
-        for counter_case in gene.setting.counter_cases(gene.baseline, gene.values[value]) {
-            let places = match counter_case {
-                CounterCase::Surge => &Vec::from_iter(0..space.scenario.loads.len()),
-                _ => &services,
-            };
-            let own = places.iter().filter_map(|place| site_of(counter_case, *place));
-            sites.extend(own.filter(|site| faults.sites.contains(site)).take(SERVICES_MAX));
+        let cases = gene.setting.counter_cases(gene.baseline, gene.values[value]);
+        for kind in EpisodeKind::ALL {
+            if !cases.iter().any(|case| includes(*case, kind)) {
+                continue;
+            }
+            let touched = faults.sites.iter().copied().filter(|site| {
+                site.kind == kind && site.service().is_none_or(|at| gene.services.contains(&at))
+            });
+            let rate = |site: &Site| site.service().map_or(0.0, |at| rates[at].iter().sum());
+            sites.extend(ranked(touched, rate).into_iter().take(SERVICES_MAX));
         }
     }
-    sites.into_iter().flat_map(variants).collect()
+
+    let baseline = &faults.original;
+    let candidate = baseline.with_stack(space.apply(changes));
+    let touches = Touch::between(baseline.stack(), candidate.stack());
+    let reactions = Reactions::new([baseline, &candidate], &touches);
+    let mut found = BTreeSet::new();
+    for site in sites {
+        // The full fault lasts as long as the budget allows.
+        found.extend(levels(site));
+        let service = site.service().map(|at| space.scenario.services[at].name.as_str());
+        let passing = reactions.length(site.kind, service, Length::Passing);
+        found.extend(passing.map(|length| faults.lasting(site, length)));
+    }
+    found.into_iter().collect()
 }
 
-/// The site of a counter-case at a service or load. Every candidate runs without faults anyway, and a search
-/// changes the settings of releases and drains only if its scenario has one.
-fn site_of(counter_case: CounterCase, at: usize) -> Option<Site> {
-    Some(match counter_case {
-        CounterCase::Stall => Site::ReplicaStalls(at),
-        CounterCase::ServiceStall => Site::Stall(at),
-        CounterCase::SlowStart => Site::SlowStart(at),
-        CounterCase::SlowCheck => Site::SlowChecks(at),
-        CounterCase::HostPause => Site::HostPause,
-        CounterCase::HostCrash => Site::HostDown,
-        CounterCase::Down => Site::ReplicaDown(at),
-        CounterCase::Hang | CounterCase::Stuck => Site::ReplicaHangs(at),
-        CounterCase::Gray => Site::ReplicaErrors(at),
-        CounterCase::SlowReplica => Site::SlowReplica(at),
-        CounterCase::SlowService => Site::Slow(at),
-        CounterCase::Errors => Site::Errors(at),
-        CounterCase::Surge => Site::Surge(at),
-        CounterCase::Release | CounterCase::Drain | CounterCase::Calm => return None,
-    })
+/// Whether a kind lies in the part of the grid that a counter-case stands for. Every candidate runs
+/// without faults anyway, and a search changes the settings of releases and drains only if its
+/// scenario has one.
+fn includes(case: CounterCase, kind: EpisodeKind) -> bool {
+    use {Failure::*, Part::*};
+    let within = |parts: &[Part], failures: &[Failure]| {
+        let mut cells = kind.cells().iter();
+        cells.any(|cell| parts.contains(&cell.part) && failures.contains(&cell.failure))
+    };
+    match case {
+        CounterCase::Down => within(&[Replica], &[Refuses]),
+        CounterCase::Gray => within(&[Replica], &[Fails, FailsByChance]),
+        CounterCase::SlowReplica => within(&[Replica], &[Slow]),
+        CounterCase::HostCrash => within(&[Host], &[Refuses]),
+        CounterCase::HostPause => within(&[Host], &[Silent]),
+        CounterCase::Errors => within(&[Service, Route], &[Refuses, Fails, FailsByChance]),
+        CounterCase::SlowService => within(&[Service, Route], &[Slow]),
+        CounterCase::ServiceStall => within(&[Service, Route], &[Silent]),
+        CounterCase::SlowCheck => within(&[HealthEndpoint], &[Slow]),
+        CounterCase::Stall => kind == EpisodeKind::Stall,
+        CounterCase::Hang | CounterCase::Stuck => kind == EpisodeKind::Hang,
+        CounterCase::SlowStart => kind == EpisodeKind::SlowStart,
+        CounterCase::Surge => kind == EpisodeKind::Surge,
+        CounterCase::Release | CounterCase::Drain | CounterCase::Calm => false,
+    }
 }
 
-fn variants(site: Site) -> Vec<Fault> {
+fn levels(site: Site) -> Vec<Fault> {
     let full = Fault::full(site);
-    match site {
-        Site::Stall(_) | Site::ReplicaStalls(_) | Site::HostPause => {
+    match site.kind {
+        EpisodeKind::Stall | EpisodeKind::ServiceStall | EpisodeKind::HostPause => {
             PASSING_LEVELS.map(|duration| Fault { duration, ..full }).to_vec()
         }
-        Site::SlowChecks(_) => PASSING_LEVELS.map(|strength| Fault { strength, ..full }).to_vec(),
-        // No factor of the budget makes a quick service slow enough for a timeout.
-        Site::Slow(at) => {
-            let delays =
-                PASSING_LEVELS.map(|strength| Fault { site: Site::Delay(at), strength, ..full });
-            [full].into_iter().chain(delays).collect()
-        }
-        Site::ReplicaErrors(at) => vec![full, Fault::full(Site::ReplicaFailsFast(at))],
+        _ if site.is_delay() => PASSING_LEVELS.map(|strength| Fault { strength, ..full }).to_vec(),
         _ => vec![full],
     }
 }

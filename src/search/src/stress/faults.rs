@@ -1,4 +1,4 @@
-//! The faults that a stress search may inject: their kinds and targets in a scenario, their
+//! The faults that a stress search may inject: the cells of the grid in a scenario, their
 //! strength and duration within a budget, and their words.
 //!
 //! With a strength S, a service is at most S times slower, a share of 1 − 1/S of its requests
@@ -11,7 +11,9 @@ use hms_inputs::{InputError, Inputs, Texts};
 use hms_machine::format::compact;
 use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, ServiceId};
-use hms_scenario::model::Scenario;
+use hms_scenario::model::grid::{Cell, Failure, Part};
+use hms_scenario::model::{EpisodeKind as Kind, Route, Scenario};
+use hms_study::outcomes::ranked;
 use hms_study::units::{percent, time_text};
 use toml::{Table, Value};
 
@@ -57,72 +59,69 @@ impl Budget {
     }
 }
 
-/// What a fault does, and to the service or load at which position.
+/// A kind of fault, and the position of its service or load. A fault of a route strikes the
+/// service's busiest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Site {
-    Slow(usize),
-    Errors(usize),
-    Delay(usize),
-    SlowReplica(usize),
-    ReplicaErrors(usize),
-    ReplicaHangs(usize),
-    ReplicaDown(usize),
-    Surge(usize),
-    HostDown,
-    Stall(usize),
-    ReplicaStalls(usize),
-    SlowStart(usize),
-    SlowChecks(usize),
-    HostPause,
-    ReplicaFailsFast(usize),
+pub(crate) struct Site {
+    pub(crate) kind: Kind,
+    pub(crate) at: usize,
 }
 
 impl Site {
     /// The service that it affects, if it is only one.
     pub(crate) fn service(self) -> Option<usize> {
-        match self {
-            Site::Slow(service)
-            | Site::Errors(service)
-            | Site::Delay(service)
-            | Site::SlowReplica(service)
-            | Site::ReplicaErrors(service)
-            | Site::ReplicaHangs(service)
-            | Site::ReplicaDown(service)
-            | Site::Stall(service)
-            | Site::ReplicaStalls(service)
-            | Site::SlowStart(service)
-            | Site::SlowChecks(service)
-            | Site::ReplicaFailsFast(service) => Some(service),
-            Site::Surge(_) | Site::HostDown | Site::HostPause => None,
-        }
+        self.kind.has_service().then_some(self.at)
     }
 
     /// Whether it affects one replica or one host.
     pub(crate) fn is_partial(self) -> bool {
-        !matches!(
-            self,
-            Site::Slow(_)
-                | Site::Errors(_)
-                | Site::Delay(_)
-                | Site::Surge(_)
-                | Site::Stall(_)
-                | Site::SlowChecks(_)
-        )
+        matches!(self.kind.part(), Some(Part::Replica | Part::Host)) || self.kind == Kind::SlowStart
     }
 
     pub(crate) fn has_strength(self) -> bool {
-        !matches!(
-            self,
-            Site::ReplicaHangs(_)
-                | Site::ReplicaDown(_)
-                | Site::HostDown
-                | Site::Stall(_)
-                | Site::ReplicaStalls(_)
-                | Site::SlowStart(_)
-                | Site::HostPause
-                | Site::ReplicaFailsFast(_)
-        )
+        matches!(self.kind.failure(), Some(Failure::FailsByChance | Failure::Slow))
+            || self.kind == Kind::Surge
     }
+
+    /// Whether its strength is a delay.
+    pub(crate) fn is_delay(self) -> bool {
+        matches!(self.kind, Kind::Stuck | Kind::SlowRoute | Kind::SlowCheck)
+    }
+}
+
+/// Each cell of the grid wherever it can happen, and the surges and slow starts beside the grid.
+fn sites_of(scenario: &Scenario, routes: &[Option<Route>]) -> Vec<Site> {
+    let mut sites: Vec<Site> =
+        (0..scenario.loads.len()).map(|at| Site { kind: Kind::Surge, at }).collect();
+    for cell in Cell::all() {
+        for &kind in cell.kinds().unwrap_or_default() {
+            for (at, service) in scenario.services.iter().enumerate() {
+                let can_happen = match cell.part {
+                    // The only host has no other that could take over.
+                    Part::Host => at == 0 && scenario.cluster.hosts.len() > 1,
+                    // If the only replica is slow or fails, so does the service.
+                    Part::Replica => match kind {
+                        Kind::Down | Kind::Hang => true,
+                        Kind::Stall => !service.external,
+                        _ => service.replicas > 1,
+                    },
+                    Part::Route => routes[at].is_some(),
+                    Part::Service | Part::HealthEndpoint => !service.external,
+                    Part::Dependency => service.external,
+                };
+                sites.extend(can_happen.then_some(Site { kind, at }));
+            }
+        }
+    }
+    let own = (0..scenario.services.len()).filter(|at| !scenario.services[*at].external);
+    sites.extend(own.map(|at| Site { kind: Kind::SlowStart, at }));
+
+    if let Some(episodes) = &scenario.episodes {
+        sites.retain(|site| !site.kind.is_rare() || episodes.is_possible(site.kind));
+    }
+    sites.shared_sort_by_key(|site| (site.service(), *site));
+    sites.dedup();
+    sites
 }
 
 /// One fault. Strength and duration are from 1 to [`LEVELS`].
@@ -155,6 +154,8 @@ pub(crate) struct FaultSpace {
     file: Table,
     /// For each service, the share of its capacity that the load needs.
     utilization: Vec<f64>,
+    /// For each service with several routes, the busiest.
+    routes: Vec<Option<Route>>,
     /// The longest time from the crash of a host until it begins to boot.
     host_down: Duration,
 }
@@ -167,25 +168,10 @@ impl FaultSpace {
         file.remove("fault");
         file.remove("swarm");
         file.remove("episodes");
-        let mut sites: Vec<Site> = (0..scenario.loads.len()).map(Site::Surge).collect();
-        // The only host has no other that could take over.
-        if scenario.cluster.hosts.len() > 1 {
-            sites.extend([Site::HostDown, Site::HostPause]);
-        }
-        for (at, service) in scenario.services.iter().enumerate() {
-            sites.extend([Site::Slow(at), Site::Errors(at), Site::Delay(at), Site::Stall(at)]);
-            sites.extend([Site::ReplicaHangs(at), Site::ReplicaDown(at)]);
-            if !service.external {
-                sites.extend([Site::ReplicaStalls(at), Site::SlowStart(at), Site::SlowChecks(at)]);
-            }
-            if service.replicas > 1 {
-                sites.extend([
-                    Site::SlowReplica(at),
-                    Site::ReplicaErrors(at),
-                    Site::ReplicaFailsFast(at),
-                ]);
-            }
-        }
+
+        let busiest = |routes| ranked(routes, |route: &Route| route.share).into_iter().next();
+        let routes: Vec<_> = scenario.routes().into_iter().map(busiest).collect();
+        let mut sites = sites_of(inputs.stated_scenario(), &routes);
         let utilization = utilization(scenario);
         // The boot counts as a part of the fault. An outage that lasted into the end of the run would
         // look like a collapse.
@@ -198,6 +184,7 @@ impl FaultSpace {
             original: inputs.clone(),
             file,
             utilization,
+            routes,
             host_down,
         };
         sites.shared_sort_by(|first, second| {
@@ -205,6 +192,19 @@ impl FaultSpace {
         });
         space.sites = sites;
         space
+    }
+
+    /// The same without the faults that fail more of a service's requests than the strength allows.
+    pub(crate) fn within_strength(mut self) -> FaultSpace {
+        let most = 1.0 - 1.0 / self.budget.strength;
+        self.sites.retain(|site| match site.kind {
+            Kind::Outage | Kind::BrokenService | Kind::ServiceHang => false,
+            Kind::BrokenRoute | Kind::StuckRoute => {
+                self.routes[site.at].as_ref().is_some_and(|route| route.share <= most)
+            }
+            _ => true,
+        });
+        self
     }
 
     /// The same in runs that end this time after the longest fault and the slowest restart. Where
@@ -232,24 +232,20 @@ impl FaultSpace {
         let own = site.service().map_or(busiest, |service| self.utilization[service]);
         let without_one = |count: usize| count as f64 / (count as f64 - 1.0).max(0.5);
         let scenario = self.original.scenario();
-        match site {
-            Site::Slow(_) => own * self.budget.strength,
-            Site::Surge(_) => {
+        match (site.kind, site.kind.part()) {
+            (Kind::SlowService, _) => own * self.budget.strength,
+            (Kind::Surge, _) => {
                 own * (1.0 + (self.budget.strength - 1.0) / scenario.loads.len() as f64)
             }
             // Retries, or the loss of a share of the replicas.
-            Site::Errors(_) | Site::Delay(_) | Site::Stall(_) => own * self.budget.strength.sqrt(),
-            Site::SlowReplica(service)
-            | Site::ReplicaErrors(service)
-            | Site::ReplicaHangs(service)
-            | Site::ReplicaFailsFast(service)
-            | Site::ReplicaDown(service) => {
-                own * without_one(scenario.services[service].replicas as usize)
+            (Kind::Errors | Kind::Stuck | Kind::ServiceStall, _) => {
+                own * self.budget.strength.sqrt()
             }
-            Site::HostDown => own * without_one(scenario.cluster.hosts.len()),
-            Site::ReplicaStalls(_) | Site::SlowStart(_) | Site::SlowChecks(_) | Site::HostPause => {
-                own
+            (Kind::HostDown, _) => own * without_one(scenario.cluster.hosts.len()),
+            (kind, Some(Part::Replica)) if kind != Kind::Stall => {
+                own * without_one(scenario.services[site.at].replicas as usize)
             }
+            _ => own,
         }
     }
 
@@ -298,19 +294,31 @@ impl FaultSpace {
     /// host may also end before a new replica could be ready.
     fn longest(&self, site: Site) -> Duration {
         let scenario = self.original.stated_scenario();
-        let patience = scenario.loads.iter().map(|load| load.deadline).max().unwrap_or_default();
+        let patience = self.patience();
         let startup = |at: usize| scenario.slow_startup(ServiceId::from_index(at));
-        let bound = match site {
-            Site::Stall(_) => patience,
-            Site::ReplicaStalls(at) => patience.max(startup(at)),
-            Site::HostPause => {
+        let bound = match site.kind {
+            Kind::ServiceStall => patience,
+            Kind::Stall => patience.max(startup(site.at)),
+            Kind::HostPause => {
                 (0..scenario.services.len()).map(startup).fold(patience, Duration::max)
             }
-            Site::SlowStart(at) => scenario.slowest_start(ServiceId::from_index(at)),
-            Site::HostDown => return self.host_down,
+            Kind::SlowStart => scenario.slowest_start(ServiceId::from_index(site.at)),
+            Kind::HostDown => return self.host_down,
             _ => return self.budget.duration,
         };
         bound.mul_f64(PASSING_SHARE).min(self.budget.duration)
+    }
+
+    /// How long the most patient users wait.
+    fn patience(&self) -> Duration {
+        self.original.scenario().loads.iter().map(|load| load.deadline).max().unwrap_or_default()
+    }
+
+    /// The full fault at a site whose duration is nearest to `length`.
+    pub(crate) fn lasting(&self, site: Site, length: Duration) -> Fault {
+        let share = length.as_secs_f64() / self.longest(site).as_secs_f64();
+        let duration = ((share * f64::from(LEVELS)).round() as u8).clamp(1, LEVELS);
+        Fault { duration, ..Fault::full(site) }
     }
 
     /// Its duration, in whole seconds where the levels are that far apart.
@@ -332,76 +340,86 @@ impl FaultSpace {
         let share = f64::from(fault.strength) / f64::from(LEVELS);
         let factor = 1.0 + share * (self.budget.strength - 1.0);
         let rounded = |value: f64| (1e2 * value + 1e-9).floor() / 1e2;
-        match fault.site {
-            Site::Slow(_) | Site::SlowReplica(_) => ("slowdown (factor)", rounded(factor)),
-            Site::Surge(_) => ("surge (factor)", rounded(factor)),
-            Site::Errors(_) | Site::ReplicaErrors(_) => {
+        let site = fault.site;
+        match (site.kind, site.kind.failure()) {
+            (Kind::Surge, _) => ("surge (factor)", rounded(factor)),
+            (Kind::SlowCheck, _) => {
+                let slowest =
+                    self.original.scenario().slowest_check(ServiceId::from_index(site.at));
+                let millis = 1e3 * share * PASSING_SHARE * slowest.as_secs_f64();
+                ("delay (ms)", millis.round().max(1.0))
+            }
+            _ if site.is_delay() => {
+                ("delay (ms)", (DELAY_MILLIS * (factor - 1.0)).round().max(1.0))
+            }
+            (_, Some(Failure::Slow)) => ("slowdown (factor)", rounded(factor)),
+            (_, Some(Failure::FailsByChance)) => {
                 ("share of errors", rounded(share * (1.0 - 1.0 / self.budget.strength)))
             }
-            Site::Delay(_) => ("delay (ms)", (DELAY_MILLIS * (factor - 1.0)).round().max(1.0)),
-            Site::SlowChecks(at) => {
-                let slowest = self.original.scenario().slowest_check(ServiceId::from_index(at));
-                (
-                    "delay (ms)",
-                    (1e3 * share * PASSING_SHARE * slowest.as_secs_f64()).round().max(1.0),
-                )
-            }
-            Site::ReplicaHangs(_)
-            | Site::ReplicaDown(_)
-            | Site::HostDown
-            | Site::Stall(_)
-            | Site::ReplicaStalls(_)
-            | Site::SlowStart(_)
-            | Site::ReplicaFailsFast(_)
-            | Site::HostPause => ("duration (s)", self.duration(fault).as_secs_f64()),
+            _ => ("duration (s)", self.duration(fault).as_secs_f64()),
         }
     }
 
-    fn rules(&self, fault: Fault) -> Vec<Value> {
-        let Site::SlowStart(service) = fault.site else {
-            return vec![self.rule(fault, Some(self.duration(fault)))];
-        };
-        // Every further start is as slow, so a stack that gives one up gains nothing by it.
-        let crash = Fault::full(Site::ReplicaDown(service));
-        vec![self.rule(fault, None), self.rule(crash, Some(Duration::from_millis(1)))]
+    fn route(&self, site: Site) -> Option<&Route> {
+        let is_of_route = site.kind.part() == Some(Part::Route);
+        self.routes.get(site.at)?.as_ref().filter(|_| is_of_route)
     }
 
-    fn rule(&self, fault: Fault, length: Option<Duration>) -> Value {
+    fn rules(&self, fault: Fault) -> Vec<Value> {
+        let site = fault.site;
+        if site.kind == Kind::SlowStart {
+            // Every further start is as slow, so a stack that gives one up gains nothing by it.
+            let crash = Fault::full(Site { kind: Kind::Down, ..site });
+            let crash = self.rule(crash, Some(Duration::from_millis(1)));
+            return vec![self.rule(fault, None).into(), crash.into()];
+        }
+
+        let rule = self.rule(fault, Some(self.duration(fault)));
+        let Some(route) = self.route(site) else { return vec![rule.into()] };
+        let operations = &self.original.scenario().services[site.at].operations;
+        let at_operation = |position: &usize| {
+            let mut rule = rule.clone();
+            rule.insert("operation".to_owned(), operations[*position].name.as_str().into());
+            rule.into()
+        };
+        route.operations.iter().map(at_operation).collect()
+    }
+
+    fn rule(&self, fault: Fault, length: Option<Duration>) -> Table {
+        let site = fault.site;
         let (_, strength) = self.strength(fault);
-        let (kind, parameter) = match fault.site {
-            Site::Slow(_) | Site::SlowReplica(_) => {
+        let delay = Some(("delay", format!("{strength}ms").into()));
+        let (kind, parameter) = match site.kind {
+            Kind::Down => ("replica_down", None),
+            Kind::HostDown => ("crash", None),
+            Kind::Outage => ("outage", None),
+            Kind::FailFast | Kind::BrokenService | Kind::BrokenRoute => ("errors", None),
+            Kind::Errors | Kind::Gray => ("gray", Some(("errors", strength.into()))),
+            Kind::FlakyRoute => ("errors", Some(("share", strength.into()))),
+            Kind::LossyHost => ("loss", Some(("share", strength.into()))),
+            Kind::SlowService | Kind::SlowReplica => {
                 ("regression", Some(("factor", strength.into())))
             }
-            Site::Errors(_) | Site::ReplicaErrors(_) => ("gray", Some(("errors", strength.into()))),
-            Site::Delay(_) => ("delay", Some(("delay", format!("{strength}ms").into()))),
-            Site::Surge(_) => ("surge", Some(("factor", strength.into()))),
-            Site::ReplicaHangs(_) | Site::Stall(_) | Site::ReplicaStalls(_) => ("hang", None),
-            Site::SlowStart(_) => {
+            Kind::SlowHost => ("slow_cpu", Some(("speed", strength.recip().into()))),
+            Kind::Stuck | Kind::SlowRoute => ("delay", delay),
+            Kind::SlowCheck => ("slow_check", delay),
+            Kind::Hang | Kind::Stall | Kind::ServiceHang | Kind::ServiceStall => ("hang", None),
+            Kind::StuckRoute => ("delay", Some(("delay", duration_value(self.patience())))),
+            Kind::HostPause => ("pause", None),
+            Kind::Surge => ("surge", Some(("factor", strength.into()))),
+            Kind::SlowStart => {
                 ("slow_start", Some(("startup", duration_value(self.duration(fault)))))
             }
-            Site::SlowChecks(_) => ("slow_check", Some(("delay", format!("{strength}ms").into()))),
-            Site::ReplicaFailsFast(_) => ("errors", None),
-            Site::HostPause => ("pause", None),
-            Site::ReplicaDown(_) => ("replica_down", None),
-            Site::HostDown => ("crash", None),
+            Kind::Pair | Kind::Release | Kind::Drain => unreachable!("no site has these"),
         };
+
         let service =
-            |at: usize| ("service", self.original.scenario().services[at].name.as_str().into());
-        let target = match fault.site {
-            Site::Slow(at)
-            | Site::Errors(at)
-            | Site::Delay(at)
-            | Site::Stall(at)
-            | Site::SlowStart(at)
-            | Site::SlowChecks(at) => table([service(at)]),
-            Site::SlowReplica(at)
-            | Site::ReplicaErrors(at)
-            | Site::ReplicaFailsFast(at)
-            | Site::ReplicaHangs(at)
-            | Site::ReplicaStalls(at)
-            | Site::ReplicaDown(at) => table([service(at), ("replica", "random".into())]),
-            Site::Surge(load) => table([("load", Value::Integer(load as i64))]),
-            Site::HostDown | Site::HostPause => table([("random_nodes", 1.into())]),
+            || ("service", self.original.scenario().services[site.at].name.as_str().into());
+        let target = match site.kind.part() {
+            Some(Part::Host) => table([("random_nodes", 1.into())]),
+            Some(Part::Replica) => table([service(), ("replica", "random".into())]),
+            None if site.kind == Kind::Surge => table([("load", Value::Integer(site.at as i64))]),
+            _ => table([service()]),
         };
         let common = [
             ("kind", kind.into()),
@@ -409,52 +427,51 @@ impl FaultSpace {
             ("target", target.into()),
         ];
         let length = length.map(|length| ("for", duration_value(length)));
-        table(common.into_iter().chain(length).chain(parameter)).into()
+        table(common.into_iter().chain(length).chain(parameter))
     }
 
     /// The faults as a clause: `orders-db is 2.3 times slower for 6 s`.
     pub(crate) fn clause(&self, faults: &[Fault]) -> String {
+        faults.iter().map(|fault| self.clause_of(*fault)).collect::<Vec<_>>().join(" and ")
+    }
+
+    fn clause_of(&self, fault: Fault) -> String {
+        let site = fault.site;
         let scenario = self.original.scenario();
-        let clause = |fault: &Fault| {
-            let name = fault.site.service().map_or("", |at| &scenario.services[at].name);
-            let (_, strength) = self.strength(*fault);
-            let factor = compact(strength);
-            let share = percent(strength);
-            let what = match fault.site {
-                Site::Slow(_) => format!("{name} is {factor} times slower"),
-                Site::Errors(_) => format!("{name} fails {share} of its requests"),
-                Site::Delay(_) => {
-                    format!("calls to {name} are delayed by {}", time_text(strength / 1e3))
-                }
-                Site::SlowReplica(_) => format!("a replica of {name} is {factor} times slower"),
-                Site::ReplicaErrors(_) => {
-                    format!("a replica of {name} fails {share} of its requests")
-                }
-                Site::ReplicaHangs(_) => format!("a replica of {name} hangs"),
-                Site::ReplicaDown(_) => format!("a replica of {name} crashes and restarts"),
-                Site::Surge(_) if scenario.loads.len() == 1 => {
-                    format!("the load is {factor} times higher")
-                }
-                Site::Surge(at) => {
-                    format!("the load {} is {factor} times higher", scenario.loads[at].name)
-                }
-                Site::HostDown => "a host crashes and reboots".to_owned(),
-                Site::Stall(_) => format!("{name} stalls"),
-                Site::ReplicaStalls(_) => format!("a replica of {name} stalls"),
-                Site::SlowStart(_) => format!("a replica of {name} crashes and is not ready"),
-                Site::SlowChecks(_) => {
-                    format!("the health checks of {name} are {} late", time_text(strength / 1e3))
-                }
-                Site::ReplicaFailsFast(_) => {
-                    format!("a replica of {name} fails all requests at once")
-                }
-                Site::HostPause => "a host pauses".to_owned(),
-            };
-            let restarts = matches!(fault.site, Site::ReplicaDown(_) | Site::HostDown);
-            let link = if restarts { "after" } else { "for" };
-            format!("{what} {link} {}", time_text(self.duration(*fault).as_secs_f64()))
+        let name = site.service().map_or("", |at| &scenario.services[at].name);
+        let victim = match self.route(site) {
+            Some(route) => format!("{} of {name}", route.name),
+            None if site.kind.part() == Some(Part::Host) => "a host".to_owned(),
+            None if site.is_partial() => format!("a replica of {name}"),
+            None => name.to_owned(),
         };
-        faults.iter().map(clause).collect::<Vec<_>>().join(" and ")
+
+        let (_, strength) = self.strength(fault);
+        let factor = compact(strength);
+        let share = percent(strength);
+        let delay = time_text(strength / 1e3);
+        let what = match (site.kind, site.kind.failure()) {
+            (Kind::Down, _) => format!("{victim} crashes and restarts"),
+            (Kind::HostDown, _) => format!("{victim} crashes and reboots"),
+            (Kind::HostPause, _) => format!("{victim} pauses"),
+            (Kind::LossyHost, _) => format!("{victim} loses {share} of its packets"),
+            (Kind::Stall | Kind::ServiceStall, _) => format!("{victim} stalls"),
+            (Kind::SlowStart, _) => format!("{victim} crashes and is not ready"),
+            (Kind::SlowCheck, _) => format!("the health checks of {victim} are {delay} late"),
+            _ if site.is_delay() => format!("calls to {victim} are delayed by {delay}"),
+            (_, Some(Failure::Refuses)) => format!("{victim} is down"),
+            (_, Some(Failure::Fails)) => format!("{victim} fails all requests at once"),
+            (_, Some(Failure::FailsByChance)) => format!("{victim} fails {share} of its requests"),
+            (_, Some(Failure::Slow)) => format!("{victim} is {factor} times slower"),
+            (_, Some(Failure::Silent)) => format!("{victim} hangs"),
+            (_, None) if scenario.loads.len() == 1 => format!("the load is {factor} times higher"),
+            (_, None) => {
+                format!("the load {} is {factor} times higher", scenario.loads[site.at].name)
+            }
+        };
+
+        let link = if matches!(site.kind, Kind::Down | Kind::HostDown) { "after" } else { "for" };
+        format!("{what} {link} {}", time_text(self.duration(fault).as_secs_f64()))
     }
 }
 

@@ -6,12 +6,13 @@ use hms_inputs::files::FileError;
 use hms_inputs::{InputError, Inputs};
 use hms_machine::Duration;
 use hms_machine::format::compact;
+use hms_scenario::model::EpisodeKind;
 use hms_sim::world::LATE_WINDOW;
 use hms_study::outcomes::Stopped;
 use hms_study::runner::ThreadError;
 use thiserror::Error;
 
-use super::faults::{Budget, Fault, FaultSpace, Site};
+use super::faults::{Budget, Fault, FaultSpace};
 
 /// A failure that lasts this long after its cause is a collapse. It is longer than the usual
 /// ejection of a replica, or its restart by a liveness probe.
@@ -84,8 +85,9 @@ impl StressProblem {
                 inputs.scenario().name
             )));
         }
-        let space =
-            FaultSpace::new(inputs, budget).with_time_to_recover(TIME_TO_RECOVER + LATE_WINDOW);
+        let space = FaultSpace::new(inputs, budget)
+            .within_strength()
+            .with_time_to_recover(TIME_TO_RECOVER + LATE_WINDOW);
         let trials = trials.unwrap_or((2 * space.sites.len()).clamp(TRIALS_MIN, TRIALS_MAX));
         Ok(StressProblem { stack: stack.to_owned(), trials, space })
     }
@@ -105,14 +107,14 @@ impl StressProblem {
     /// # Errors
     /// [`InputError`] if the scenario cannot have these faults.
     pub fn largest_trial(&self) -> Result<Inputs, InputError> {
-        let surges = self.space.sites.iter().filter(|site| matches!(site, Site::Surge(_)));
+        let surges = self.space.sites.iter().filter(|site| site.kind == EpisodeKind::Surge);
         self.space.inputs(&surges.copied().map(Fault::full).collect::<Vec<_>>(), 1.0)
     }
 
     /// Says so if the budget has a fault under which requests fail with any settings: it leaves
     /// more work than can be done before the clients' deadlines.
     pub(super) fn capacity_note(&self) -> Option<String> {
-        let site = *self.space.sites.iter().find(|site| matches!(site, Site::Slow(_)))?;
+        let site = *self.space.sites.iter().find(|site| site.kind == EpisodeKind::SlowService)?;
         let loads = &self.inputs().scenario().loads;
         let is_open = |load: &hms_scenario::model::Load| {
             !matches!(load.arrivals, hms_scenario::model::Arrivals::Closed { .. })

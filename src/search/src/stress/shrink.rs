@@ -60,18 +60,22 @@ pub(super) fn lowest<E>(
 
 #[cfg(test)]
 mod tests {
+    use hms_scenario::model::EpisodeKind;
+
     use std::convert::Infallible;
 
     use super::*;
     use crate::stress::faults::Site;
 
+    const SLOW: Site = Site { kind: EpisodeKind::SlowService, at: 1 };
+
     #[test]
     fn a_needless_fault_is_dropped_and_the_other_becomes_as_small_as_its_effect_allows() {
-        let is_enough = |fault: &Fault| {
-            fault.site == Site::Slow(1) && fault.strength >= 7 && fault.duration >= 4
-        };
-        let both = vec![Fault::full(Site::Slow(1)), Fault::full(Site::HostDown)];
+        let is_enough =
+            |fault: &Fault| fault.site == SLOW && fault.strength >= 7 && fault.duration >= 4;
+        let both =
+            vec![Fault::full(SLOW), Fault::full(Site { kind: EpisodeKind::HostDown, at: 0 })];
         let Ok(small) = shrink(both, |faults| Ok::<_, Infallible>(faults.iter().any(is_enough)));
-        assert_eq!(small, [Fault { site: Site::Slow(1), strength: 7, duration: 4 }]);
+        assert_eq!(small, [Fault { site: SLOW, strength: 7, duration: 4 }]);
     }
 }

@@ -7,34 +7,17 @@
 
 use std::collections::BTreeSet;
 
-use hms_machine::sort::SharedSort;
-use hms_scenario::model::EpisodeKind;
-use hms_settings::{CounterCase, Key};
-
 use super::cases::Judged;
 use super::difference::{LEVEL, p_above};
 use super::grid::{Fault, Grid, GridError, Side, ranked};
 use super::judgement::{Figure, Rise, Severity, is_new_collapse};
 use super::reach::Touch;
+use super::sites::{self, Choice, SERVICE_STALL};
 use super::size::Size;
 
 // The numbers of cases and sites are chosen by hand. More of them find rarer harm and take longer;
 // the contract above holds for any choice. `tests/cli/review.rs` has harm that must be found.
 
-/// The first cases of a site: of the whole system, at a changed service, and at another one.
-const CASES_WHOLE: usize = 10;
-const CASES_NEAR: usize = 6;
-const CASES_FAR: usize = 2;
-/// With more changed services than this, they get no more cases than others, and the closer looks
-/// decide.
-const SERVICES_FEW: usize = 3;
-/// Faults are tried at the callers and callees of changed services, and at so many others, the
-/// nearest and busiest first. So the number of trials does not grow with the system.
-const OTHER_SERVICES_MAX: usize = 10;
-/// Only the longer stalls punish a timeout or a limit, so two cases would often miss that. So many
-/// services get as many stalls as the whole system gets cases.
-const STALLING_MAX: usize = 4;
-const SERVICE_STALL: Fault = Fault::Episode(EpisodeKind::ServiceStall);
 /// Seeing no failure clears a site only if an error rate at the threshold would have caused this
 /// many (the rule of three). A system with few requests gets more cases for that, up to a limit.
 const FAILURES_TO_EXPECT: f64 = 3.0;
@@ -112,47 +95,7 @@ pub struct Examination<'g, 'a> {
 impl<'g, 'a> Examination<'g, 'a> {
     /// Chooses the sites, and the length of their runs.
     pub fn new(grid: &'g mut Grid<'a>, sides: [Side; 2], touches: &[Touch]) -> Self {
-        let scenario = grid.model.scenario();
-        let rates = scenario.services.iter().zip(scenario.request_rates());
-        let by_rate = ranked(rates, |(_, rates)| rates.iter().sum());
-        let names = by_rate.into_iter().map(|(service, _)| service.name.clone());
-        let (changed, mut others): (Vec<_>, Vec<_>) =
-            names.partition(|name| grid.reach.distance(name) == 0);
-        others.shared_sort_by_key(|name| grid.reach.distance(name));
-        others.truncate(
-            others.partition_point(|name| grid.reach.distance(name) == 1) + OTHER_SERVICES_MAX,
-        );
-        let mut stalling = Vec::from_iter(changed.iter().chain(&others));
-        // A database is most likely to stall, and holds up all its callers.
-        stalling.shared_sort_by_key(|name| {
-            !scenario.services.iter().any(|service| service.external && service.name == **name)
-        });
-        stalling.truncate(if touches.iter().any(is_punished_by_stalls) { STALLING_MAX } else { 0 });
-        let is_large = grid.is_large();
-        let mut first_cases = Vec::new();
-        let mut near = Vec::new();
-        for (position, site) in grid.sites.iter_mut().enumerate() {
-            let concerns = |touch: &&Touch| {
-                touch.service.is_none() || site.service.is_none() || touch.service == site.service
-            };
-            let touches_here = Vec::from_iter(touches.iter().filter(concerns));
-            site.is_long = touches_here.iter().any(|touch| needs_time(touch, site.fault));
-            let cases = match &site.service {
-                None if is_large && site.size == Size::Whole => CASES_FAR,
-                None => CASES_WHOLE,
-                Some(name) if site.fault == SERVICE_STALL && stalling.contains(&name) => {
-                    CASES_WHOLE
-                }
-                Some(name) if touches_here.is_empty() && !others.contains(name) => continue,
-                Some(_) if touches_here.is_empty() || changed.len() > SERVICES_FEW => CASES_FAR,
-                Some(_) if site.is_long => CASES_NEAR / 2,
-                Some(_) => CASES_NEAR,
-            };
-            first_cases.push((position, cases));
-            if !touches_here.is_empty() {
-                near.push(position);
-            }
-        }
+        let Choice { first_cases, near } = sites::choose(grid, sides, touches);
         Examination { grid, sides, accepted: None, first_cases, near }
     }
 
@@ -247,7 +190,7 @@ impl<'g, 'a> Examination<'g, 'a> {
         self.grid.run(&self.sides, self.first_cases.clone())?;
         let mut quiet = Vec::new();
         for &site in &self.near {
-            let threshold = Figure::Errors.worse_from(self.grid.sites[site].fault.occasion(), 0.0);
+            let threshold = Figure::Errors.worse_from(self.grid.sites[site].occasion(), 0.0);
             let requests = self.grid.readings(self.sides[0], site)[0].requests().max(1.0);
             let cases = (FAILURES_TO_EXPECT / threshold / requests).ceil() as usize;
             quiet.push((site, cases.min(CASES_QUIET_MAX)));
@@ -386,28 +329,5 @@ impl<'g, 'a> Examination<'g, 'a> {
             });
         }
         Ok(findings)
-    }
-}
-
-fn is_punished_by_stalls(touch: &Touch) -> bool {
-    hms_settings::setting(&touch.key).is_some_and(|setting| {
-        setting.counter_cases(None, setting.tunable().default).contains(&CounterCase::ServiceStall)
-    })
-}
-
-/// Whether a change takes minutes to show under a fault.
-fn needs_time(touch: &Touch, fault: Fault) -> bool {
-    match fault {
-        Fault::Episode(EpisodeKind::Hang | EpisodeKind::Down) => touch.key.starts_with("probes."),
-        Fault::Episode(EpisodeKind::SlowStart) => {
-            [Key::Startup, Key::Liveness, Key::SupervisorStartTimeout]
-                .iter()
-                .any(|limit| touch.key.starts_with(limit.name()))
-        }
-        Fault::Episode(EpisodeKind::Surge) => touch.key.starts_with("autoscaler"),
-        Fault::Episode(EpisodeKind::Drain) => touch.key.starts_with(Key::Budget.name()),
-        // In a short run, a quicker release would replace more pods, and seem worse.
-        Fault::Episode(EpisodeKind::Release) => true,
-        Fault::None | Fault::Stated | Fault::Episode(_) => false,
     }
 }

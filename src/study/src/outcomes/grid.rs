@@ -11,7 +11,7 @@ use hms_inputs::shell::quoted;
 use hms_inputs::{InputError, Inputs};
 use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, Seed, ServiceId};
-use hms_scenario::model::{Episode, EpisodeKind, Scenario};
+use hms_scenario::model::{Episode, EpisodeKind, Episodes, Scenario};
 use serde::{Serialize, Serializer};
 
 use super::cases::Cases;
@@ -20,11 +20,14 @@ use super::reach::Reach;
 use super::reading::{LONG_RUN, Reading};
 use super::size::Size;
 use super::table::{Stopped, Table};
+use crate::units::time_text;
 
 /// The measured time of an episode in a scenario that has none of its own.
 const SHORT_RUN: Duration = Duration::from_secs(60);
 /// No slow start makes a run longer than this.
 const LONGEST_RUN: Duration = Duration::from_secs(3_600);
+/// A run goes on for so long after a lasting fault: enough for a grace period, a backoff and a start.
+const RECOVERY: Duration = Duration::from_secs(100);
 /// The seeds of grids with different `--seed` begin so far apart.
 const SEED_STRIDE: u64 = 100_000;
 
@@ -54,14 +57,23 @@ impl Fault {
 
     /// Its heading.
     pub fn title(self) -> &'static str {
-        let (title, _) = self.words();
-        title
+        match self {
+            Fault::None => "no fault",
+            Fault::Stated => "stated faults",
+            Fault::Episode(kind) => kind.title(),
+        }
     }
 
     /// Such as `when a replica of cart hangs`.
     pub fn condition(self, service: Option<&str>) -> String {
-        let (_, condition) = self.words();
-        condition.replace('_', service.unwrap_or_default())
+        match self {
+            Fault::None => "without any fault".to_owned(),
+            Fault::Stated => "under the scenario's own faults".to_owned(),
+            Fault::Episode(kind) => {
+                let clause = kind.clause_at_service().replace('_', service.unwrap_or_default());
+                format!("when {clause}")
+            }
+        }
     }
 
     /// What goes on in its cases.
@@ -70,32 +82,6 @@ impl Fault {
             Fault::None => Occasion::Calm,
             Fault::Episode(EpisodeKind::Release) => Occasion::Release,
             Fault::Stated | Fault::Episode(_) => Occasion::Fault,
-        }
-    }
-
-    /// Its title, and its condition with `_` for the service.
-    fn words(self) -> (&'static str, &'static str) {
-        match self {
-            Fault::None => ("no fault", "without any fault"),
-            Fault::Stated => ("stated faults", "under the scenario's own faults"),
-            Fault::Episode(kind) => match kind {
-                EpisodeKind::Down => ("replica down", "when a replica of _ is down"),
-                EpisodeKind::Hang => ("replica hangs", "when a replica of _ hangs"),
-                EpisodeKind::Gray => ("replica fails", "when a replica of _ returns errors"),
-                EpisodeKind::SlowReplica => ("replica slow", "when a replica of _ is slow"),
-                EpisodeKind::SlowService => ("all slow", "when _ is slow"),
-                EpisodeKind::Errors => ("calls fail", "when some calls to _ fail"),
-                EpisodeKind::Stuck => ("calls stuck", "when some calls to _ get stuck"),
-                EpisodeKind::Surge => ("load surge", "when the load surges"),
-                EpisodeKind::Release => ("new version", "when _ gets a new version"),
-                EpisodeKind::Drain => ("node drain", "when nodes of _ are drained"),
-                EpisodeKind::Pair => ("two faults", "when two faults overlap"),
-                EpisodeKind::FailFast => ("fails fast", "when a replica of _ fails at once"),
-                EpisodeKind::Stall => ("replica stalls", "when a replica of _ stalls briefly"),
-                EpisodeKind::ServiceStall => ("all stall", "when _ stalls briefly"),
-                EpisodeKind::SlowStart => ("slow start", "when a replica of _ is slow to start"),
-                EpisodeKind::SlowCheck => ("slow checks", "when the health checks of _ are slow"),
-            },
         }
     }
 }
@@ -127,13 +113,19 @@ pub struct Side(usize);
 /// Values of the scenario, as `--set` takes them.
 type Sets = Vec<(String, String)>;
 
-/// A cell of the grid: one kind of fault at one service.
-#[derive(Debug)]
+/// One kind of fault at one service.
+#[derive(Clone, Debug)]
 pub struct Site {
     /// `None` for the whole system.
     pub service: Option<String>,
     /// The kind.
     pub fault: Fault,
+    /// The length of its faults, if that follows from the settings under test.
+    pub length: Option<Duration>,
+    /// Whether its service gets no requests.
+    pub(super) is_idle: bool,
+    /// Whether it was added for a change, since the model's own episodes never fall into it.
+    pub is_added: bool,
     /// Whether its runs are made longer. Set it before the first trial.
     pub is_long: bool,
     /// Less than whole while the site of a large model is only screened.
@@ -142,9 +134,39 @@ pub struct Site {
 }
 
 impl Site {
+    /// A site to be [added](Grid::add).
+    pub(super) fn new(fault: Fault, service: Option<String>, size: Size) -> Site {
+        Site {
+            service,
+            fault,
+            length: None,
+            is_idle: false,
+            is_added: false,
+            is_long: false,
+            size,
+            seeds: Vec::new(),
+        }
+    }
+
     /// Such as `when a replica of cart hangs`.
     pub fn condition(&self) -> String {
-        self.fault.condition(self.service.as_deref())
+        let condition = self.fault.condition(self.service.as_deref());
+        match self.length {
+            Some(length) => format!("{condition} for {}", time_text(length.as_secs_f64())),
+            None => condition,
+        }
+    }
+
+    /// What goes on in its cases.
+    pub fn occasion(&self) -> Occasion {
+        if self.is_idle { Occasion::Idle } else { self.fault.occasion() }
+    }
+
+    /// The `[episodes]` that draw only the faults of an added site, as an inline table.
+    fn episodes(&self) -> String {
+        let mut keys = vec![format!("{}=1", self.fault.name())];
+        keys.extend(limits(self.length, self.service.as_deref().filter(|_| self.is_idle)));
+        format!("{{{}}}", keys.join(","))
     }
 }
 
@@ -162,6 +184,10 @@ pub struct Grid<'a> {
     /// The scenario that tells the episode of a seed.
     episodes: Arc<Scenario>,
     next_seed: u64,
+    /// Added sites count their seeds apart, so the others meet the same cases under every change.
+    next_added_seed: u64,
+    /// The size at which a site begins.
+    pub(super) screening: Size,
     sides: Vec<Inputs>,
     /// The model with each list of values set. Sides that change only the stack share these.
     models: BTreeMap<Sets, Inputs>,
@@ -178,15 +204,17 @@ fn sets(model: &Inputs, fault: Fault, least: Duration) -> Sets {
     let mut set = |path: &str, value: &str| sets.push((path.to_owned(), value.to_owned()));
     if let Fault::Episode(_) = fault {
         let has_pods = model.stack().probes.enabled;
-        let usual = |kind| {
-            f64::from(has_pods || !matches!(kind, EpisodeKind::Release | EpisodeKind::Drain))
+        let usual = |kind: EpisodeKind| {
+            let needs_pods = matches!(kind, EpisodeKind::Release | EpisodeKind::Drain);
+            f64::from(!kind.is_rare() && (has_pods || !needs_pods))
         };
         let rate = |kind| episodes.as_ref().map_or(usual(kind), |episodes| episodes.rate(kind));
         let kinds = Vec::from_iter(EpisodeKind::ALL.into_iter().filter(|kind| rate(*kind) > 0.0));
         // A rare kind needs as many cases as any other.
         if episodes.is_none() || kinds.iter().any(|kind| rate(*kind) != rate(kinds[0])) {
-            let rates = Vec::from_iter(kinds.iter().map(|kind| format!("{}=1", kind.name())));
-            set("episodes", &format!("{{{}}}", rates.join(",")));
+            let mut keys = Vec::from_iter(kinds.iter().map(|kind| format!("{}=1", kind.name())));
+            keys.extend(limits_of_episodes(model));
+            set("episodes", &format!("{{{}}}", keys.join(",")));
         }
     } else if episodes.is_some() {
         set("episodes", "");
@@ -207,6 +235,20 @@ fn sets(model: &Inputs, fault: Fault, least: Duration) -> Sets {
         set("run.duration", &format!("{}s", (run.warmup + measured).as_secs_f64()));
     }
     sets
+}
+
+/// The keys of a model's `[episodes]` that are no rates, as in an inline table.
+fn limits_of_episodes(model: &Inputs) -> Vec<String> {
+    let scenario = model.stated_scenario();
+    let Some(episodes) = &scenario.episodes else { return Vec::new() };
+    let service = episodes.service.map(|id| scenario.services[id.index()].name.as_str());
+    limits(episodes.length, service)
+}
+
+fn limits(length: Option<Duration>, service: Option<&str>) -> Vec<String> {
+    let length = length.map(|length| format!("for=\"{}s\"", length.as_secs_f64()));
+    let service = service.map(|name| format!("service={}", toml::Value::from(name)));
+    length.into_iter().chain(service).collect()
 }
 
 /// Says so if a model has episodes but none that passes by itself, like the imports of earlier releases.
@@ -230,7 +272,7 @@ pub(super) fn key_of(episode: &Episode) -> (Fault, Option<ServiceId>) {
 }
 
 impl<'a> Grid<'a> {
-    /// The sites of the part of a model that is within `reach`. Some user must call that part.
+    /// The sites of the part of a model that is within `reach`.
     ///
     /// # Errors
     /// [`GridError::Model`].
@@ -247,7 +289,7 @@ impl<'a> Grid<'a> {
         }
         for kind in EpisodeKind::ALL.into_iter().filter(|kind| episodes.rate(*kind) > 0.0) {
             let fault = Fault::Episode(kind);
-            if matches!(kind, EpisodeKind::Surge | EpisodeKind::Pair) {
+            if !kind.has_service() {
                 keys.push((fault, None));
             } else {
                 keys.extend(episodes.targets(kind).iter().map(|service| (fault, Some(*service))));
@@ -255,14 +297,12 @@ impl<'a> Grid<'a> {
         }
         keys.shared_sort_by_key(|(fault, service)| (*service, *fault));
         let screening = Size::for_screening(&with_episodes);
-        let site = |&(fault, service): &(Fault, Option<ServiceId>)| Site {
-            service: service.map(|id| stated.services[id.index()].name.clone()),
-            fault,
-            is_long: false,
+        let site = |&(fault, service): &(Fault, Option<ServiceId>)| {
             // Limits do not scale exactly, and one that is too low shows here.
-            size: if fault == Fault::None { Size::Whole } else { screening },
-            seeds: Vec::new(),
+            let size = if fault == Fault::None { Size::Whole } else { screening };
+            Site::new(fault, service.map(|id| stated.services[id.index()].name.clone()), size)
         };
+        let first_seed = model.seed().0.wrapping_mul(SEED_STRIDE);
         Ok(Grid {
             table,
             reach,
@@ -270,7 +310,9 @@ impl<'a> Grid<'a> {
             trials: 0,
             positions: keys.into_iter().zip(0..).collect(),
             episodes: scenario,
-            next_seed: model.seed().0.wrapping_mul(SEED_STRIDE),
+            next_seed: first_seed,
+            next_added_seed: first_seed,
+            screening,
             model,
             sides: Vec::new(),
             models: BTreeMap::from([(sets, with_episodes)]),
@@ -288,6 +330,23 @@ impl<'a> Grid<'a> {
         Ok(Side(self.sides.len() - 1))
     }
 
+    /// A side's version of the part that is within reach.
+    pub(super) fn version(&self, Side(side): Side) -> &Inputs {
+        &self.sides[side]
+    }
+
+    /// The model's own episodes, or else those that the grid has given it.
+    pub(super) fn episodes(&self) -> &Episodes {
+        let own = self.model.stated_scenario().episodes.as_ref();
+        own.or(self.episodes.episodes.as_ref()).expect("they were set")
+    }
+
+    /// Adds a site that the model's own episodes never fall into, and returns its position.
+    pub(super) fn add(&mut self, site: Site) -> usize {
+        self.sites.push(Site { is_added: true, ..site });
+        self.sites.len() - 1
+    }
+
     /// The names of its entries.
     pub fn entries(&self) -> Vec<&str> {
         let scenario = self.model.scenario();
@@ -298,7 +357,7 @@ impl<'a> Grid<'a> {
     /// About how long so many short runs take on this machine: some at the size of the screening,
     /// and some at full size. `None` if the model is so small that they take seconds.
     pub fn time_of(&self, screened: usize, whole: usize) -> Option<std::time::Duration> {
-        let size = self.sites.last()?.size;
+        let size = self.screening;
         let in_whole_runs = whole as f64 + screened as f64 / f64::from(size.divisor());
         if estimate(&self.model).events * in_whole_runs < EVENTS_TIMED_MIN {
             return None;
@@ -319,13 +378,41 @@ impl<'a> Grid<'a> {
         self.sites.iter().position(|site| site.fault == fault && site.service.as_deref() == service)
     }
 
+    /// Takes over a site of a grid that has a part of this model, at full size and without its
+    /// cases. Returns its position.
+    pub fn adopt(&mut self, other: &Site) -> usize {
+        let site = Site { size: Size::Whole, seeds: Vec::new(), ..other.clone() };
+        match self.position(site.fault, site.service.as_deref()) {
+            Some(position) if !site.is_added => {
+                self.sites[position] = site;
+                position
+            }
+            _ => self.add(site),
+        }
+    }
+
     fn sets_of(&self, site: usize) -> Sets {
         let site = &self.sites[site];
-        sets(
-            &self.model,
-            site.fault,
-            if site.is_long { self.long_run(site) } else { Duration::ZERO },
-        )
+        let mut sets = sets(&self.model, site.fault, self.measured_time(site));
+        if site.is_added {
+            sets.retain(|(path, _)| path != "episodes");
+            sets.insert(0, ("episodes".to_owned(), site.episodes()));
+        }
+        sets
+    }
+
+    /// The length of a site's runs after their warm-up, if it has episodes.
+    pub(super) fn measured_time(&self, site: &Site) -> Duration {
+        let usual = self.episodes.run.duration.saturating_sub(self.episodes.run.warmup);
+        match site.length {
+            _ if !site.is_long => usual,
+            // A fault begins within the first tenth of its run.
+            Some(length) => {
+                let seconds = (1.1 * length.as_secs_f64()).ceil() as u64;
+                usual.max(Duration::from_secs(seconds) + RECOVERY)
+            }
+            None => usual.max(self.long_run(site)),
+        }
     }
 
     /// The measured time of a long run. A slow start takes at most half of it.
@@ -378,6 +465,21 @@ impl<'a> Grid<'a> {
         }
     }
 
+    /// The same for an added site, whose episodes are of its kind but may be at another service.
+    fn find_added_seeds(&mut self, site: usize, cases: usize) -> Result<(), GridError> {
+        let scenario = Arc::clone(self.inputs(Side(0), site)?.stated_scenario());
+        let site = &mut self.sites[site];
+        while site.seeds.len() < cases {
+            let seed = Seed(self.next_added_seed);
+            self.next_added_seed = self.next_added_seed.wrapping_add(1);
+            let service = scenario.episode(seed).expect("it has episodes").service;
+            if service.map(|id| &scenario.services[id.index()].name) == site.service.as_ref() {
+                site.seeds.push(seed);
+            }
+        }
+        Ok(())
+    }
+
     /// Runs the cases that each side still lacks. `wanted` lists sites, each with the number of
     /// cases that it should have in all.
     ///
@@ -390,7 +492,11 @@ impl<'a> Grid<'a> {
     ) -> Result<(), GridError> {
         let mut open = Vec::new();
         for (site, cases) in BTreeMap::from_iter(wanted) {
-            self.find_seeds(site, cases);
+            if self.sites[site].is_added {
+                self.find_added_seeds(site, cases)?;
+            } else {
+                self.find_seeds(site, cases);
+            }
             for &side in sides {
                 for case in self.readings(side, site).len()..cases {
                     let seed = self.sites[site].seeds[case];
@@ -424,7 +530,7 @@ impl<'a> Grid<'a> {
 
     /// Two sides in the cases that both have met.
     pub fn paired(&self, [before, after]: [Side; 2], site: usize) -> Paired {
-        let occasion = self.sites[site].fault.occasion();
+        let occasion = self.sites[site].occasion();
         Paired::new(occasion, self.impacts(before, site), self.impacts(after, site))
     }
 
@@ -437,7 +543,7 @@ impl<'a> Grid<'a> {
             baseline,
             seeds: site.seeds[..count].to_vec(),
             size: site.size,
-            occasion: site.fault.occasion(),
+            occasion: site.occasion(),
             condition: site.condition(),
         })
     }

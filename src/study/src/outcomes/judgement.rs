@@ -30,7 +30,7 @@ const FAULT_SLOWDOWN: f64 = 2.0;
 /// Seconds that are added to both latencies before they are divided, so that a rise that no user
 /// notices, such as from 1 to 3 ms, is not worse.
 const UNNOTICED: f64 = 0.02;
-/// Collapses and lost replicas are worse if their mean over the cases rises by this much.
+/// Collapses, lost replicas and restarts are worse if their mean over the cases rises by this much.
 const CASE_SHARE: f64 = 0.15;
 
 /// Errors do harm if they double, and rise by this much.
@@ -51,6 +51,8 @@ pub struct Impact {
     pub entries: Vec<Entry>,
     /// The replicas that are not ready minutes after the fault; 0 in a shorter run.
     pub lost_replicas: f64,
+    /// How often replicas were restarted.
+    pub restarts: f64,
 }
 
 impl Impact {
@@ -111,6 +113,8 @@ pub enum Occasion {
     Release,
     /// A fault, or unusual load.
     Fault,
+    /// A fault that passes by itself, at a workload that gets no requests.
+    Idle,
 }
 
 /// How bad a difference is.
@@ -137,21 +141,24 @@ pub enum Figure {
     Latency,
     /// The replicas that are not ready minutes after the fault.
     LostReplicas,
+    /// The restarts of a workload that gets no requests.
+    Restarts,
 }
 
 impl Figure {
     /// All of them, in their order.
-    pub const ALL: [Figure; 5] = [
+    pub const ALL: [Figure; 6] = [
         Figure::Collapse,
         Figure::Errors,
         Figure::DuplicateWrites,
         Figure::Latency,
         Figure::LostReplicas,
+        Figure::Restarts,
     ];
 
     /// Whether each entry has its own value.
     pub fn is_of_entry(self) -> bool {
-        self != Figure::LostReplicas
+        !matches!(self, Figure::LostReplicas | Figure::Restarts)
     }
 
     /// Its value in one trial, for the entry at this position.
@@ -163,6 +170,7 @@ impl Figure {
             Figure::DuplicateWrites => entry.duplicate_writes,
             Figure::Latency => entry.latency_p95,
             Figure::LostReplicas => impact.lost_replicas,
+            Figure::Restarts => impact.restarts,
         }
     }
 
@@ -189,7 +197,7 @@ impl Figure {
                 let of_all = slowdown(old.latency_all_p95, new.latency_all_p95);
                 of_successes.min(of_all).max(0.0) + of_successes.max(of_all).min(0.0)
             }
-            Figure::Errors | Figure::DuplicateWrites | Figure::LostReplicas => {
+            Figure::Errors | Figure::DuplicateWrites | Figure::LostReplicas | Figure::Restarts => {
                 self.of(after, entry) - self.of(before, entry)
             }
         }
@@ -198,7 +206,9 @@ impl Figure {
     /// The least mean rise that is worse, from a baseline with this mean.
     pub fn worse_from(self, occasion: Occasion, before: f64) -> f64 {
         match (self, occasion) {
-            (Figure::Errors, Occasion::Fault) => FAULT_ERRORS.max(RISE * before.min(1.0 - before)),
+            (Figure::Errors, Occasion::Fault | Occasion::Idle) => {
+                FAULT_ERRORS.max(RISE * before.min(1.0 - before))
+            }
             // A release that already loses a few requests loses some more with any other pace.
             (Figure::Errors, _) => before.clamp(EVERYDAY_ERRORS, FAULT_ERRORS).max(RISE * before),
             (Figure::DuplicateWrites, _) => DUPLICATES.max(RISE * before),
@@ -207,6 +217,9 @@ impl Figure {
             // Without a fault, there is nothing to recover from.
             (Figure::Collapse, Occasion::Calm) => f64::INFINITY,
             (Figure::Collapse | Figure::LostReplicas, _) => CASE_SHARE,
+            (Figure::Restarts, Occasion::Idle) => CASE_SHARE,
+            // Where there are requests, they show what a restart is worth.
+            (Figure::Restarts, _) => f64::INFINITY,
         }
     }
 
@@ -217,7 +230,7 @@ impl Figure {
             Figure::Collapse => 0.5 / cases.max(1) as f64,
             Figure::Errors => HARMFUL_ERRORS.max(before),
             Figure::DuplicateWrites => (SAME_DUPLICATES * before).max(f64::EPSILON),
-            Figure::Latency | Figure::LostReplicas => f64::INFINITY,
+            Figure::Latency | Figure::LostReplicas | Figure::Restarts => f64::INFINITY,
         }
     }
 
@@ -229,6 +242,7 @@ impl Figure {
             Figure::DuplicateWrites => "requests with a duplicate write",
             Figure::Latency => "latency p95",
             Figure::LostReplicas => "replicas missing at the end",
+            Figure::Restarts => "restarts",
         }
     }
 
@@ -237,7 +251,7 @@ impl Figure {
         match self {
             Figure::Collapse | Figure::Errors | Figure::DuplicateWrites => percent(value),
             Figure::Latency => time_text(value),
-            Figure::LostReplicas => compact(value),
+            Figure::LostReplicas | Figure::Restarts => compact(value),
         }
     }
 }
@@ -381,7 +395,7 @@ mod tests {
         after: &[Entry],
     ) -> Option<Severity> {
         let trial = |entries: &[Entry]| {
-            [Arc::new(Impact { entries: entries.to_vec(), lost_replicas: 0.0 })]
+            [Arc::new(Impact { entries: entries.to_vec(), ..Impact::default() })]
         };
         Paired::new(occasion, trial(before), trial(after)).worst(figure).severity()
     }
@@ -420,7 +434,7 @@ mod tests {
         let severity = |before: &[f64], after: &[f64]| {
             let trial = |late_error_rate: &f64| {
                 let entries = vec![Entry { late_error_rate: *late_error_rate, ..Entry::default() }];
-                Arc::new(Impact { entries, lost_replicas: 0.0 })
+                Arc::new(Impact { entries, ..Impact::default() })
             };
             let paired =
                 Paired::new(Occasion::Fault, before.iter().map(trial), after.iter().map(trial));

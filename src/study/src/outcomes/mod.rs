@@ -11,6 +11,7 @@
 //! | `difference` | the paired test, and the interval that belongs to it |
 //! | `cases` | some cases of one kind, on which two rows are compared until the answer is clear |
 //! | `seeds`, `grid` | the cases of episodes: a fair sample of all, or those of each fault and service |
+//! | `reactions`, `sites` | how long the changed mechanisms take to act, and the faults that a change meets |
 //! | `reach`, `examination` | the part of a system that a change reaches, and the search for what it makes worse |
 //!
 //! **Contract.** No other module knows a threshold for worse or harm, or a test of significance.
@@ -23,9 +24,11 @@ mod grid;
 mod idle;
 mod judgement;
 mod reach;
+mod reactions;
 mod reading;
 mod remote;
 pub mod seeds;
+mod sites;
 mod size;
 mod table;
 
@@ -34,6 +37,7 @@ pub use examination::{Examination, Suspicion, Test};
 pub use grid::{Fault, Grid, GridError, Side, Site, note_on_missing_episodes, ranked};
 pub use judgement::{Figure, Impact, Occasion, Paired, Rise, Severity};
 pub use reach::{Reach, Touch};
+pub use reactions::Reactions;
 pub use reading::{FALLBACK_PRICE, Reading};
 pub use remote::{Workers, run_job};
 pub use size::Size;

@@ -21,6 +21,7 @@ pub struct Touch {
     pub service: Option<String>,
     /// Its key, such as `probes.liveness`.
     pub key: String,
+    scope: Scope,
 }
 
 impl Touch {
@@ -30,7 +31,27 @@ impl Touch {
             Scope::Service(name) => Some(name.clone()),
             Scope::Calls { to, .. } => to.clone(),
         };
-        Touch { service, key: key.to_owned() }
+        Touch { service, key: key.to_owned(), scope: scope.clone() }
+    }
+
+    /// Whether it applies to a service, or to calls to it.
+    pub(super) fn concerns(&self, service: &str) -> bool {
+        self.service.as_ref().is_none_or(|touched| touched == service)
+    }
+
+    /// Those of its calls that go to a service.
+    pub(super) fn calls_to(&self, service: &str) -> Scope {
+        let to = Some(service.to_owned());
+        match self.scope.clone() {
+            Scope::Calls { from, operation, .. } => Scope::Calls { from, to, operation },
+            Scope::Service(_) => Scope::Calls { from: None, to, operation: None },
+        }
+    }
+
+    /// Whether it decides when replicas are restarted, which shows without any request.
+    pub fn can_restart(&self) -> bool {
+        let starts = ["probes.liveness", "probes.startup", "supervisor.", "memory."];
+        starts.iter().any(|start| self.key.starts_with(start))
     }
 
     /// All that a stack sets otherwise than the baseline from which it was made.
@@ -82,7 +103,7 @@ impl Reach {
         }
         let is_changed = |position: &usize| {
             let name = &scenario.services[*position].name;
-            touches.iter().any(|touch| touch.service.as_ref().is_none_or(|touched| touched == name))
+            touches.iter().any(|touch| touch.concerns(name))
         };
         let changed = (0..scenario.services.len()).filter(is_changed);
         let mut open = VecDeque::from_iter(changed.map(|position| (position, 0)));
@@ -94,8 +115,11 @@ impl Reach {
                 open.extend(neighbours[position].iter().map(|next| (*next, distance + 1)));
             }
         }
-        let is_separate = distances.len() < scenario.services.len() && share_nothing_else(model);
-        Reach { distances, is_separate }
+
+        // A model without users cannot have episodes, so the others stay in that case.
+        let reach = Reach { distances, is_separate: false };
+        let is_part = reach.distances.len() < scenario.services.len() && reach.has_users(scenario);
+        Reach { is_separate: is_part && share_nothing_else(model), ..reach }
     }
 
     /// The fewest calls between a service and a changed one.

@@ -87,9 +87,10 @@ impl Reading {
         let objectives = next_list();
         let entries = numbers(next_list()).chunks(Entry::VALUES).map(Entry::from_values).collect();
         let lost_replicas = numbers(next_list())[0];
+        let restarts = ObjectiveKind::Restarts.value_in(&objectives).unwrap_or(0.0);
         Reading {
             objectives,
-            impact: Arc::new(Impact { entries, lost_replicas }),
+            impact: Arc::new(Impact { entries, lost_replicas, restarts }),
             slos: next_list(),
             services: numbers(next_list()),
             curve: numbers(next_list()),

@@ -95,9 +95,10 @@ fn two_workers_get_the_service_time_of_the_closed_form() {
 }
 
 #[test]
-fn the_utilization_is_uniform_and_busy_services_come_together() {
+fn the_utilization_is_uniform_in_a_third_of_the_cases_and_busy_services_come_together() {
     let calm = shop(&[]).calm();
-    let cases: Vec<_> = (0..2_000).map(|seed| calm.drawn(Seed(seed)).unwrap()).collect();
+    let cases: Vec<_> = (0..6_000).map(|seed| calm.drawn(Seed(seed)).unwrap()).collect();
+    // As a share of that third, which has all cases with few workers.
     let share = |web, db| {
         let is_within =
             |case: &&Scenario| case.services[1].workers <= web && case.services[2].workers <= db;
@@ -105,6 +106,32 @@ fn the_utilization_is_uniform_and_busy_services_come_together() {
     };
     assert!((share(100, 2) - 0.34).abs() < 0.04 && (share(100, 3) - 0.51).abs() < 0.04);
     assert!(share(5, 3) > share(5, 100) * share(100, 3) + 0.04);
+}
+
+#[test]
+fn a_broken_route_fails_all_its_kinds_of_request_for_the_stated_time() {
+    let scenario = parse(
+        r#"version = 1
+run = { duration = "21s", warmup = "1s", running = true }
+cluster.nodes = 1
+service = [{ name = "web", operation = [{ name = "a" }, { name = "a#2" }, { name = "b" }] }]
+load = [{ service = "web", arrivals = "100/s", mix = { a = 1, "a#2" = 1, b = 2 } }]
+episodes = { broken_route = 1, for = "10s" }
+"#,
+        &|_| Err(String::new()),
+    )
+    .unwrap()
+    .scenario;
+    let mut texts = BTreeSet::new();
+    for seed in 1..=6 {
+        texts.insert(scenario.episode(Seed(seed)).unwrap().text);
+        // Half of the requests, for half of the time.
+        let errors = run(&scenario, "haproxy", seed).objective("client_loss").unwrap();
+        assert!((errors - 0.25).abs() < 0.04, "{errors}");
+    }
+    assert_eq!(texts.len(), 2, "{texts:?}");
+    assert!(read(&[("episodes.for", "0s")]).unwrap_err().contains("a time above 0"));
+    assert!(read(&[("episodes.service", "wed")]).unwrap_err().contains("no service `wed`"));
 }
 
 #[test]

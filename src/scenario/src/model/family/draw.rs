@@ -1,5 +1,6 @@
 //! Draws the assumed values of a seed.
 //!
+//! Two cases in three give every service at least half of its highest number of `workers`.
 //! For `workers` and `work`, the utilization is uniform. `queue` is uniform in its logarithm, and
 //! the other values are uniform. Fixing one value leaves the other draws as they are. Only a `peak`
 //! above 1 links them: within their ranges, workers rise and work falls until a traced service is
@@ -19,11 +20,16 @@ use crate::quantity::Time;
 
 const VALUE: Purpose = Purpose::named("family/value");
 const COMMON: Purpose = Purpose::named("family/common");
+const TIGHT: Purpose = Purpose::named("family/tight");
 
 /// A system that is in use carries its peak: workers and CPU are at most this busy then.
 const PEAK_UTILIZATION_MAX: f64 = 0.8;
 /// One team sizes many services alike: with this chance, one is as busy as the case is in general.
 const COMMON_CHANCE: f64 = 0.5;
+/// The share of cases that draw workers from their whole ranges. Few workers must be tried, since
+/// they punish retries and hasty probes. But if every case drew so, a large model would nearly always
+/// have a bottleneck. A review can miss harm in less than a fifth of its cases, so this is more.
+const TIGHT_CHANCE: f64 = 1.0 / 3.0;
 /// Queueing below this share of the latency leaves the waits as they are.
 const QUEUEING_MIN: f64 = 1e-4;
 
@@ -215,6 +221,9 @@ impl Draws {
 
     fn workers(&mut self, ranges: &ServiceRanges, service: &mut Service, at_peak: Option<AtPeak>) {
         let Some(ends @ [low, high]) = ranges.workers else { return };
+        let is_tight = self.streams.draw(TIGHT, 0, 0).uniform() < TIGHT_CHANCE;
+        let low = if is_tight { low } else { low.max(high / 2) };
+
         // The utilization is uniform. Rounding down gives the low end its share.
         let inverses = [1.0 / (f64::from(high) + 1.0), 1.0 / f64::from(low)];
         let drawn = ((1.0 / between(inverses, self.busyness("workers"))) as u32).clamp(low, high);

@@ -2,11 +2,13 @@
 
 use hms_machine::{Distribution, Duration, Instant, Purpose, Ratio, Seed, ServiceId, Streams};
 
-use super::between;
-use crate::model::{ChangeFault, Fault, FaultKind, Push, Scenario, Start, Target};
+use super::grid::Part;
+use super::{EpisodeKind, Route, between};
+use crate::model::{ChangeFault, Fault, FaultKind, LinkFault, Push, Scenario, Start, Target};
 
 const KIND: Purpose = Purpose::named("episode/kind");
 const SERVICE: Purpose = Purpose::named("episode/service");
+const PART: Purpose = Purpose::named("episode/part");
 const STRENGTH: Purpose = Purpose::named("episode/strength");
 const START: Purpose = Purpose::named("episode/start");
 const LENGTH: Purpose = Purpose::named("episode/length");
@@ -23,108 +25,32 @@ const STALLS: [f64; 2] = [0.05, 0.5];
 const SERVICE_STALLS: [f64; 2] = [0.2, 0.8];
 /// As shares of a service's slowest start or check.
 const SLOWNESS: [f64; 2] = [0.5, 0.95];
+/// The delay of a slow route, as shares of the users' patience.
+const ROUTE_DELAYS: [f64; 2] = [0.02, 0.1];
+/// The chance that a fault of hosts strikes a whole zone, if there are several.
+const ZONE_CHANCE: f64 = 0.5;
 /// A replica is down for so long before its slow start.
 const CRASH: Duration = Duration::from_millis(100);
-
-/// What happens in an episode.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum EpisodeKind {
-    /// A replica is down.
-    Down,
-    /// A replica hangs.
-    Hang,
-    /// A replica fails requests, and passes its probes.
-    Gray,
-    /// A replica is slow.
-    SlowReplica,
-    /// All replicas of a service are slow.
-    SlowService,
-    /// Some calls to a service fail.
-    Errors,
-    /// Some calls to a service are delayed for as long as users wait.
-    Stuck,
-    /// All loads rise.
-    Surge,
-    /// Two of the others overlap.
-    Pair,
-    /// A service is updated to a good version.
-    Release,
-    /// A replica stalls, for less time than users wait.
-    Stall,
-    /// All replicas of a service do, also those of a database.
-    ServiceStall,
-    /// A replica crashes, and is slow to start.
-    SlowStart,
-    /// A service responds late to health checks.
-    SlowCheck,
-    /// A replica fails all requests at once, and so looks idle to a balancer.
-    FailFast,
-    /// The hosts of one or two replicas are drained.
-    Drain,
-}
-
-impl EpisodeKind {
-    /// All kinds, in their order.
-    pub const ALL: [EpisodeKind; 16] = [
-        Self::Down,
-        Self::Hang,
-        Self::Gray,
-        Self::SlowReplica,
-        Self::SlowService,
-        Self::Errors,
-        Self::Stuck,
-        Self::Surge,
-        Self::Pair,
-        Self::Release,
-        Self::Stall,
-        Self::ServiceStall,
-        Self::SlowStart,
-        Self::SlowCheck,
-        Self::FailFast,
-        Self::Drain,
-    ];
-
-    /// The faults that pass by themselves, so that the right action is to wait.
-    pub const PASSING: [EpisodeKind; 4] =
-        [Self::Stall, Self::ServiceStall, Self::SlowStart, Self::SlowCheck];
-
-    /// Whether an empty `[episodes]` has it. Further ones would change what the seeds of existing
-    /// files draw.
-    pub fn is_default(self) -> bool {
-        self <= Self::Pair
-    }
-
-    /// Its key in `[episodes]`.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Down => "down",
-            Self::Hang => "hang",
-            Self::Gray => "gray",
-            Self::SlowReplica => "slow_replica",
-            Self::SlowService => "slow_service",
-            Self::Errors => "errors",
-            Self::Stuck => "stuck",
-            Self::Surge => "surge",
-            Self::Pair => "pair",
-            Self::Release => "release",
-            Self::Stall => "stall",
-            Self::ServiceStall => "service_stall",
-            Self::SlowStart => "slow_start",
-            Self::SlowCheck => "slow_check",
-            Self::FailFast => "fail_fast",
-            Self::Drain => "drain",
-        }
-    }
-}
 
 /// The episodes from which a seed draws one.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Episodes {
     /// In the order of [`EpisodeKind::ALL`]. At least one kind with a target is above 0.
     pub(crate) rates: [f64; EpisodeKind::ALL.len()],
+    /// The kinds whose rate is stated as 0.
+    pub(crate) excluded: Vec<EpisodeKind>,
     /// The services that get calls, and those of them that are not external.
     pub(crate) called: Vec<ServiceId>,
     pub(crate) own: Vec<ServiceId>,
+    /// Those with several routes, and the routes of all services.
+    pub(crate) routed: Vec<ServiceId>,
+    pub(crate) routes: Vec<Vec<Route>>,
+    /// The only host has no other that could take over.
+    pub(crate) has_several_hosts: bool,
+    /// The length of every fault, if it is stated.
+    pub length: Option<Duration>,
+    /// The only service that has faults, if one is stated.
+    pub service: Option<ServiceId>,
     /// How long the most patient users wait.
     pub(crate) patience: Duration,
 }
@@ -134,7 +60,7 @@ pub struct Episodes {
 pub struct Episode {
     /// What happens.
     pub kind: EpisodeKind,
-    /// Its target; of a pair, the first one. A surge has none.
+    /// Its target; of a pair, the first one. A surge and a fault of hosts have none.
     pub service: Option<ServiceId>,
     /// A clause, such as `a replica of cart hangs for 18 s`.
     pub text: String,
@@ -152,30 +78,43 @@ impl Episodes {
         if self.has_target(kind) { self.rates[kind as usize] } else { 0.0 }
     }
 
+    /// Whether a kind can happen, however rarely: it has a target, and its rate is not stated as 0.
+    pub fn is_possible(&self, kind: EpisodeKind) -> bool {
+        self.has_target(kind) && !self.excluded.contains(&kind)
+    }
+
     fn has_target(&self, kind: EpisodeKind) -> bool {
-        kind == EpisodeKind::Surge || !self.targets(kind).is_empty()
+        match kind.part() {
+            Some(Part::Host) => self.has_several_hosts,
+            _ => kind == EpisodeKind::Surge || !self.targets(kind).is_empty(),
+        }
     }
 
     /// The services that a kind can affect.
     pub fn targets(&self, kind: EpisodeKind) -> &[ServiceId] {
-        use EpisodeKind as Kind;
-        match kind {
-            _ if !kind.is_default() && self.rates[kind as usize] == 0.0 => &[],
-            Kind::Down
-            | Kind::Hang
-            | Kind::Gray
-            | Kind::SlowReplica
-            | Kind::Release
-            | Kind::Stall
-            | Kind::SlowStart
-            | Kind::SlowCheck
-            | Kind::FailFast
-            | Kind::Drain => &self.own,
-            Kind::SlowService | Kind::Errors | Kind::Stuck | Kind::Pair | Kind::ServiceStall => {
-                &self.called
-            }
-            Kind::Surge => &[],
+        match (kind, kind.part()) {
+            (EpisodeKind::Surge, _) | (_, Some(Part::Host)) => &[],
+            (EpisodeKind::Pair, _) | (_, Some(Part::Service | Part::Dependency)) => &self.called,
+            (_, Some(Part::Route)) => &self.routed,
+            (_, Some(Part::Replica | Part::HealthEndpoint) | None) => &self.own,
         }
+    }
+
+    /// The shortest fault of a kind in a run with this measured time.
+    pub fn shortest(&self, kind: EpisodeKind, measured: Duration) -> Duration {
+        Duration::from_secs_f64(self.seconds(kind, measured, 0.0))
+    }
+
+    /// The length of a fault at a position from 0 to 1 in its range.
+    fn seconds(&self, kind: EpisodeKind, measured: Duration, position: f64) -> f64 {
+        let patience = self.patience.min(measured.mul_f64(0.5));
+        let (whole, shares) = match kind {
+            EpisodeKind::Stall => (patience, STALLS),
+            EpisodeKind::ServiceStall => (patience, SERVICE_STALLS),
+            EpisodeKind::SlowService => (measured, SLOW_SERVICE_LENGTHS),
+            _ => (measured, LENGTHS),
+        };
+        self.length.map_or_else(|| share_of(whole, shares, position), Duration::as_secs_f64)
     }
 
     pub(super) fn draw(&self, scenario: &Scenario, seed: Seed) -> Episode {
@@ -200,6 +139,7 @@ impl Episodes {
     /// Chooses by rate among the kinds that are not `taken`; among all alike if none has a rate.
     fn kind_at(&self, uniform: f64, taken: &[EpisodeKind]) -> EpisodeKind {
         let mut kinds = EpisodeKind::ALL.to_vec();
+        kinds.retain(|kind| kind.is_default() || self.rate(*kind) > 0.0);
         kinds.retain(|kind| self.has_target(*kind) && !taken.contains(kind));
         let mut left = uniform * kinds.iter().map(|kind| self.rate(*kind)).sum::<f64>();
         let by_rate = kinds.iter().find(|kind| {
@@ -231,35 +171,26 @@ impl Episodes {
             }
             _ => {}
         }
-        let (effect, clause) = self.effect(kind, scenario, service, uniform(STRENGTH));
-        let patience = self.patience.min(measured.mul_f64(0.5));
-        let (whole, shares) = match kind {
-            Kind::Stall => (patience, STALLS),
-            Kind::ServiceStall => (patience, SERVICE_STALLS),
-            Kind::SlowService => (measured, SLOW_SERVICE_LENGTHS),
-            _ => (measured, LENGTHS),
-        };
-        let seconds = share_of(whole, shares, uniform(LENGTH));
+
+        let Victim { name, targets, route } = self.victim(kind, scenario, service, uniform(PART));
+        let (effect, clause) = self.effect(kind, scenario, service, &name, uniform(STRENGTH));
+        let seconds = self.seconds(kind, measured, uniform(LENGTH));
         let length = Duration::from_secs_f64(seconds);
-        let is_whole = matches!(
-            kind,
-            Kind::SlowService | Kind::Errors | Kind::Stuck | Kind::ServiceStall | Kind::SlowCheck
-        );
-        let targets = match service {
-            Some(service) if is_whole => vec![Target::Service(service)],
-            Some(service) => vec![Target::RandomReplica(service)],
-            None => (0..scenario.loads.len()).map(Target::Load).collect(),
-        };
-        let of_target = |target: Target| {
+
+        let mut faults = Vec::new();
+        for target in targets {
             let name = match target {
                 Target::Load(load @ 1..) => {
                     format!("{} of {}", kind.name(), scenario.loads[load].name)
                 }
                 _ => kind.name().replace('_', " "),
             };
-            rule(&name, effect.clone(), target, start, Some(length))
-        };
-        let mut faults = Vec::from_iter(targets.into_iter().map(of_target));
+            let fault = rule(&name, effect.clone(), target, start, Some(length));
+            match route {
+                Some(route) => faults.extend(at_route(&fault, route)),
+                None => faults.push(fault),
+            }
+        }
         if kind == Kind::Drain {
             // It draws its own replica, which may be the same.
             faults.push(Fault { name: "second drain".to_owned(), ..faults[0].clone() });
@@ -268,70 +199,167 @@ impl Episodes {
         Episode { kind, service, text, start, end: start.saturating_add(length), faults }
     }
 
+    /// What a kind strikes. `uniform` picks the route or the hosts.
+    fn victim(
+        &self,
+        kind: EpisodeKind,
+        scenario: &Scenario,
+        service: Option<ServiceId>,
+        uniform: f64,
+    ) -> Victim<'_> {
+        let whole = |name: String, target| Victim { name, targets: vec![target], route: None };
+        let zones = scenario.cluster.zones.len();
+        let Some(service) = service else {
+            return if kind == EpisodeKind::Surge {
+                let targets = (0..scenario.loads.len()).map(Target::Load).collect();
+                Victim { name: "the load".to_owned(), targets, route: None }
+            } else if zones > 1 && uniform < ZONE_CHANCE {
+                let zone = (uniform / ZONE_CHANCE * zones as f64) as usize;
+                whole("a zone".to_owned(), Target::Zone(zone))
+            } else {
+                whole("a host".to_owned(), Target::RandomNodes(1))
+            };
+        };
+
+        let name = &scenario.services[service.index()].name;
+        match kind.part() {
+            Some(Part::Replica) => {
+                whole(format!("a replica of {name}"), Target::RandomReplica(service))
+            }
+            Some(Part::Route) => {
+                // A busy route is drawn more often, since its errors do more to the others.
+                let routes = &self.routes[service.index()];
+                let mut left = uniform;
+                let drawn = routes.iter().find(|route| {
+                    left -= route.share;
+                    left < 0.0
+                });
+                let route = drawn.unwrap_or(&routes[0]);
+                let name = format!("{} of {name}", route.name);
+                Victim { route: Some(route), ..whole(name, Target::Service(service)) }
+            }
+            Some(_) => whole(name.clone(), Target::Service(service)),
+            None => whole(name.clone(), Target::RandomReplica(service)),
+        }
+    }
+
     /// The fault of a kind at a strength from 0 to 1, and a clause for it.
     fn effect(
         &self,
         kind: EpisodeKind,
         scenario: &Scenario,
-        target: Option<ServiceId>,
+        service: Option<ServiceId>,
+        victim: &str,
         strength: f64,
     ) -> (FaultKind, String) {
-        let service = target.map_or("", |id| &scenario.services[id.index()].name);
+        use EpisodeKind as Kind;
         let times = |ends| (10.0 * between(ends, strength)).round() / 10.0;
         let part = |ends| {
             let percent = between(ends, strength).round();
             (Ratio::new(percent / 100.0).expect("the ends are percentages"), percent)
         };
-        let slow = |ends, subject: &str| {
+        let slow = |ends| {
             let factor = times(ends);
             let fault = FaultKind::Regression { factor, errors: Ratio::ZERO, replicas: Ratio::ONE };
-            (fault, format!("{subject} is {factor} times slower"))
+            (fault, format!("{victim} is {factor} times slower"))
         };
-        let replica = format!("a replica of {service}");
+        let errors = |ends| {
+            let (share, percent) = part(ends);
+            let fault = FaultKind::Errors { share, operation: None };
+            (fault, format!("{percent} % of the calls to {victim} fail"))
+        };
+        let delay = |by, share| FaultKind::Delay { delay: constant(by), share, operation: None };
+
         match kind {
-            EpisodeKind::Down => (FaultKind::ReplicaDown, format!("{replica} is down")),
-            EpisodeKind::Hang => (FaultKind::Hang, format!("{replica} hangs")),
-            EpisodeKind::Gray => {
-                let (errors, percent) = part([30.0, 100.0]);
-                (FaultKind::Gray { errors }, format!("{replica} fails {percent} % of its requests"))
+            Kind::Down => (FaultKind::ReplicaDown, format!("{victim} is down")),
+            Kind::HostDown => (FaultKind::Crash { disk_lost: false }, format!("{victim} is down")),
+            Kind::Outage => {
+                (FaultKind::Outage { severity: Ratio::ONE }, format!("{victim} is down"))
             }
-            EpisodeKind::SlowReplica => slow([4.0, 15.0], &replica),
-            EpisodeKind::SlowService => slow([1.5, 5.0], service),
-            EpisodeKind::Errors => {
-                let (share, percent) = part([2.0, 20.0]);
-                let fault = FaultKind::Errors { share, operation: None };
-                (fault, format!("{percent} % of the calls to {service} fail"))
-            }
-            EpisodeKind::Stuck => {
-                let (share, percent) = part([1.0, 5.0]);
-                let fault =
-                    FaultKind::Delay { delay: constant(self.patience), share, operation: None };
-                (fault, format!("{percent} % of the calls to {service} get stuck"))
-            }
-            EpisodeKind::Surge => {
-                let factor = times([1.5, 3.0]);
-                (FaultKind::Surge { factor }, format!("the load is {factor} times as high"))
-            }
-            EpisodeKind::FailFast => {
+
+            Kind::FailFast | Kind::BrokenService | Kind::BrokenRoute => {
                 let fault = FaultKind::Errors { share: Ratio::ONE, operation: None };
-                (fault, format!("{replica} fails all requests at once"))
+                (fault, format!("{victim} fails all requests at once"))
             }
-            EpisodeKind::Drain => {
-                (FaultKind::Drain, format!("one or two nodes of {service} are drained"))
+
+            Kind::Gray => {
+                let (errors, percent) = part([30.0, 100.0]);
+                (FaultKind::Gray { errors }, format!("{victim} fails {percent} % of its requests"))
             }
-            EpisodeKind::Stall => (FaultKind::Hang, format!("{replica} stalls")),
-            EpisodeKind::ServiceStall => (FaultKind::Hang, format!("{service} stalls")),
-            EpisodeKind::SlowCheck => {
-                let slowest = scenario.slowest_check(target.expect("the kind has a target"));
+            Kind::Errors => errors([2.0, 20.0]),
+            Kind::FlakyRoute => errors([20.0, 80.0]),
+            Kind::LossyHost => {
+                let (share, percent) = part([2.0, 20.0]);
+                let fault = FaultKind::Link(LinkFault::Loss { share });
+                (fault, format!("{victim} loses {percent} % of its packets"))
+            }
+
+            Kind::SlowReplica => slow([4.0, 15.0]),
+            Kind::SlowService => slow([1.5, 5.0]),
+            Kind::SlowHost => {
+                let (speed, percent) = part([10.0, 50.0]);
+                (FaultKind::SlowCpu { speed }, format!("{victim} runs at {percent} % of its speed"))
+            }
+            Kind::SlowRoute => {
+                let seconds = share_of(self.patience, ROUTE_DELAYS, strength);
+                let fault = delay(Duration::from_secs_f64(seconds), Ratio::ONE);
+                (fault, format!("{victim} is {seconds} s late"))
+            }
+            Kind::SlowCheck => {
+                let slowest = scenario.slowest_check(service.expect("the kind has a target"));
                 let seconds = share_of(slowest, SLOWNESS, strength);
                 let fault = FaultKind::SlowCheck { delay: Duration::from_secs_f64(seconds) };
-                (fault, format!("the health checks of {service} are {seconds} s late"))
+                (fault, format!("the health checks of {victim} are {seconds} s late"))
             }
-            EpisodeKind::Pair | EpisodeKind::Release | EpisodeKind::SlowStart => {
+            Kind::Stuck => {
+                let (share, percent) = part([1.0, 5.0]);
+                let fault = delay(self.patience, share);
+                (fault, format!("{percent} % of the calls to {victim} get stuck"))
+            }
+
+            Kind::Hang | Kind::ServiceHang => (FaultKind::Hang, format!("{victim} hangs")),
+            Kind::Stall | Kind::ServiceStall => (FaultKind::Hang, format!("{victim} stalls")),
+            Kind::HostPause => (FaultKind::Pause, format!("{victim} pauses")),
+            Kind::StuckRoute => {
+                (delay(self.patience, Ratio::ONE), format!("{victim} does not respond"))
+            }
+
+            Kind::Surge => {
+                let factor = times([1.5, 3.0]);
+                (FaultKind::Surge { factor }, format!("{victim} is {factor} times as high"))
+            }
+            Kind::Drain => (FaultKind::Drain, format!("one or two nodes of {victim} are drained")),
+            Kind::Pair | Kind::Release | Kind::SlowStart => {
                 unreachable!("these have rules of their own")
             }
         }
     }
+}
+
+/// What an episode strikes.
+struct Victim<'a> {
+    /// Such as `a replica of cart`.
+    name: String,
+    targets: Vec<Target>,
+    route: Option<&'a Route>,
+}
+
+/// A fault of a service, narrowed to each operation of a route.
+fn at_route(fault: &Fault, route: &Route) -> Vec<Fault> {
+    let mut faults = Vec::new();
+    for (position, number) in route.operations.iter().zip(1..) {
+        let mut narrowed = fault.clone();
+        if let FaultKind::Errors { operation, .. } | FaultKind::Delay { operation, .. } =
+            &mut narrowed.kind
+        {
+            *operation = Some(*position);
+        }
+        if number > 1 {
+            narrowed.name = format!("{} {number}", fault.name);
+        }
+        faults.push(narrowed);
+    }
+    faults
 }
 
 /// How long a release takes depends on the stack, so it counts to the end of the run.

@@ -7,13 +7,18 @@
 
 mod draw;
 mod episodes;
+pub mod grid;
+mod kinds;
 mod queue;
+mod routes;
 pub(crate) mod times;
 
 use hms_machine::{Duration, Seed, ServiceId};
 
-pub use episodes::{Episode, EpisodeKind, Episodes};
+pub use episodes::{Episode, Episodes};
+pub use kinds::EpisodeKind;
 pub use queue::Queue;
+pub use routes::Route;
 
 use super::{Abandoned, Scenario, Service};
 

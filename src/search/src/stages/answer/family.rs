@@ -170,33 +170,12 @@ pub(crate) fn by_fault(scenario: &Scenario, seeds: &[Seed], pairs: &[(f64, f64)]
         }
     }
     let row = |(kind, pairs): (EpisodeKind, Vec<(f64, f64)>)| ByFault {
-        fault: clause(kind).to_owned(),
+        fault: kind.clause().to_owned(),
         cases: pairs.len(),
         baseline: pairs.iter().map(|(before, _)| before).sum::<f64>() / pairs.len() as f64,
         optimized: pairs.iter().map(|(_, after)| after).sum::<f64>() / pairs.len() as f64,
     };
     kinds.into_iter().map(row).collect()
-}
-
-pub(crate) fn clause(kind: EpisodeKind) -> &'static str {
-    match kind {
-        EpisodeKind::Down => "a replica is down",
-        EpisodeKind::Hang => "a replica hangs",
-        EpisodeKind::Gray => "a replica returns errors",
-        EpisodeKind::SlowReplica => "a replica is slow",
-        EpisodeKind::SlowService => "a service is slow",
-        EpisodeKind::Errors => "some calls fail",
-        EpisodeKind::Stuck => "some calls get stuck",
-        EpisodeKind::Surge => "the load surges",
-        EpisodeKind::Pair => "two faults overlap",
-        EpisodeKind::Release => "a service is updated",
-        EpisodeKind::Stall => "a replica stalls",
-        EpisodeKind::ServiceStall => "a service stalls",
-        EpisodeKind::SlowStart => "a start is slow",
-        EpisodeKind::SlowCheck => "health checks are slow",
-        EpisodeKind::FailFast => "a replica fails at once",
-        EpisodeKind::Drain => "nodes are drained",
-    }
 }
 
 #[cfg(test)]

@@ -14,7 +14,7 @@ use crate::genes::space::{CALLEES_NAMED, Changes, Gene, Space, without_each};
 use crate::genes::traced;
 use crate::plan::conditions::Condition;
 use crate::rating::trials::{BASELINE, Trials};
-use crate::stages::answer::family::{ByFault, by_fault, clause, error_rates};
+use crate::stages::answer::family::{ByFault, by_fault, error_rates};
 
 /// The sentences for one change of the winner, which has run the validation and held-out `seeds`.
 pub(crate) fn of_change(
@@ -103,7 +103,7 @@ fn helped(
 
 fn seeds_of(space: &Space, kind: &ByFault, seeds: &[Seed]) -> Vec<Seed> {
     let is_of_kind = |seed: &Seed| {
-        space.scenario.episode(*seed).is_some_and(|episode| clause(episode.kind) == kind.fault)
+        space.scenario.episode(*seed).is_some_and(|episode| episode.kind.clause() == kind.fault)
     };
     seeds.iter().copied().filter(is_of_kind).collect()
 }

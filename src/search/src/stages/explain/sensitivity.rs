@@ -14,7 +14,7 @@ use crate::plan::SearchPlan;
 use crate::plan::budget::SUSPECTED_VALUES;
 use crate::plan::conditions::Condition;
 use crate::rating::trials::{BASELINE, Trials};
-use crate::stages::answer::family::{Sensitivity, clause, error_rates, gain};
+use crate::stages::answer::family::{Sensitivity, error_rates, gain};
 
 /// The most values that are reported.
 const REPORTED: usize = 2;
@@ -81,7 +81,7 @@ fn of_episodes(plan: &SearchPlan, seeds: &[Seed], pairs: &[(f64, f64)]) -> Optio
         .filter_map(without)
         .min_by(|(first, _), (second, _)| first.total_cmp(second))?;
     let path = format!("episodes.{}", kind.name());
-    let label = format!("how often {}, relative to other faults", clause(kind));
+    let label = format!("how often {}, relative to other faults", kind.clause());
     let rates = [0.0, scenario.episodes.as_ref()?.rate(kind)].map(|rate| rate.to_string());
     Some(describe(plan, &path, &label, rates, [least, gain(pairs)?]))
 }

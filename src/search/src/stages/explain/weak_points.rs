@@ -5,7 +5,7 @@
 
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
-use hms_scenario::model::Fixed;
+use hms_scenario::model::{EpisodeKind, Fixed};
 use hms_settings::Key;
 use hms_stack::Value;
 use hms_study::outcomes::Stopped;
@@ -43,7 +43,7 @@ pub(crate) fn find(
             cures.push((DELAY, 0, format!("a readiness delay of {delay} s"), "without it"));
         }
         for (setting, value, weakness, cured) in cures {
-            let crash = Fault { duration: 1, ..Fault::full(Site::ReplicaDown(at)) };
+            let crash = Fault { duration: 1, ..Fault::full(Site { kind: EpisodeKind::Down, at }) };
             let Ok(inputs) = plan.faults.inputs(&[crash], 1.0) else { continue };
             let changed = settings::with_setting(stack, &scope, setting, Value::Integer(value));
             let sides = [inputs.clone(), inputs.with_stack(changed)];

@@ -1,0 +1,354 @@
+//! Chooses the faults that a change meets: each cell of the grid that it can reach, however rare.
+
+use hms_machine::sort::SharedSort;
+use hms_scenario::model::EpisodeKind;
+use hms_scenario::model::grid::{Length, Part};
+use hms_settings::{CounterCase, Key};
+
+use super::grid::{Fault, Grid, Side, Site, ranked};
+use super::reach::Touch;
+use super::reactions::Reactions;
+use super::size::Size;
+
+// The numbers of cases and sites are chosen by hand. More of them find rarer harm and take longer.
+// `tests/cli/review.rs` and `tests/cli/fault_grid.rs` have harm that must be found.
+
+/// The first cases of a site: of the whole system, at a changed service, and at another one.
+const CASES_WHOLE: usize = 10;
+const CASES_NEAR: usize = 6;
+const CASES_FAR: usize = 2;
+/// With more changed services than this, they get no more cases than others, and the closer looks
+/// decide.
+const SERVICES_FEW: usize = 3;
+/// Faults are tried at the callers and callees of changed services, and at so many others, the
+/// nearest and busiest first. So the number of trials does not grow with the system.
+const OTHER_SERVICES_MAX: usize = 10;
+/// Only the longer stalls punish a timeout or a limit, so two cases would often miss that. So many
+/// services get as many stalls as the whole system gets cases.
+const STALLING_MAX: usize = 4;
+pub(super) const SERVICE_STALL: Fault = Fault::Episode(EpisodeKind::ServiceStall);
+/// The first cases of an added site. Most of their faults have a fixed strength or length, so that
+/// one case says much. Only some routes may do harm when they break, so these get more.
+const CASES_ADDED: usize = 2;
+const CASES_BROKEN_ROUTE: usize = 4;
+/// The faults of a workload without requests. Each passes by itself, so a restart gains nothing.
+const IDLE_KINDS: [EpisodeKind; 3] =
+    [EpisodeKind::Stall, EpisodeKind::SlowStart, EpisodeKind::SlowCheck];
+
+/// The sites that are tried for a change.
+#[derive(Default)]
+pub(super) struct Choice {
+    /// Each with its first cases; those of one service follow each other.
+    pub(super) first_cases: Vec<(usize, usize)>,
+    /// The likely faults of the whole system and of the changed services.
+    pub(super) near: Vec<usize>,
+}
+
+/// Chooses the sites and the length of their runs, and adds those that the grid lacks.
+pub(super) fn choose(grid: &mut Grid<'_>, sides: [Side; 2], touches: &[Touch]) -> Choice {
+    let reactions = Reactions::new(sides.map(|side| grid.version(side)), touches);
+    let mut chooser = Chooser::new(grid, touches);
+    if chooser.grid.reach.has_users(chooser.grid.model.scenario()) {
+        chooser.add_likely_faults();
+        chooser.add_rare_faults();
+    } else {
+        chooser.choice.first_cases.push((0, CASES_FAR));
+    }
+    chooser.add_idle_workloads();
+    chooser.add_lengths(&reactions);
+
+    let Chooser { grid, mut choice, .. } = chooser;
+    let services = &grid.model.scenario().services;
+    choice.first_cases.shared_sort_by_key(|(position, _)| {
+        let site = &grid.sites[*position];
+        let service = services.iter().position(|known| Some(&known.name) == site.service.as_ref());
+        (service, site.fault)
+    });
+    choice
+}
+
+struct Chooser<'g, 'a> {
+    grid: &'g mut Grid<'a>,
+    touches: &'g [Touch],
+    /// The changed services, the busiest first.
+    changed: Vec<String>,
+    /// The other services that get faults, the nearest first.
+    others: Vec<String>,
+    choice: Choice,
+}
+
+impl<'g, 'a> Chooser<'g, 'a> {
+    fn new(grid: &'g mut Grid<'a>, touches: &'g [Touch]) -> Self {
+        let scenario = grid.model.scenario();
+        let rates = scenario.services.iter().zip(scenario.request_rates());
+        let by_rate = ranked(rates, |(_, rates)| rates.iter().sum());
+        let names = by_rate.into_iter().map(|(service, _)| service.name.clone());
+        let (changed, mut others): (Vec<_>, Vec<_>) =
+            names.partition(|name| grid.reach.distance(name) == 0);
+
+        others.shared_sort_by_key(|name| grid.reach.distance(name));
+        let neighbours = others.partition_point(|name| grid.reach.distance(name) == 1);
+        others.truncate(neighbours + OTHER_SERVICES_MAX);
+        Chooser { grid, touches, changed, others, choice: Choice::default() }
+    }
+
+    /// The model's own episodes.
+    fn add_likely_faults(&mut self) {
+        let mut stalling = Vec::from_iter(self.changed.iter().chain(&self.others));
+        // A database is most likely to stall, and holds up all its callers.
+        stalling.shared_sort_by_key(|name| !self.is_dependency(name));
+        let has_stalls = self.touches.iter().any(is_punished_by_stalls);
+        stalling.truncate(if has_stalls { STALLING_MAX } else { 0 });
+
+        let is_large = self.grid.is_large();
+        for (position, site) in self.grid.sites.iter_mut().enumerate() {
+            let is_touched = touches_at(self.touches, site).next().is_some();
+            site.is_long = is_long(self.touches, site);
+            let cases = match &site.service {
+                None if is_large && site.size == Size::Whole => CASES_FAR,
+                None => CASES_WHOLE,
+                Some(name) if site.fault == SERVICE_STALL && stalling.contains(&name) => {
+                    CASES_WHOLE
+                }
+                Some(name) if !is_touched && !self.others.contains(name) => continue,
+                Some(_) if !is_touched || self.changed.len() > SERVICES_FEW => CASES_FAR,
+                Some(_) if site.is_long => CASES_NEAR / 2,
+                Some(_) => CASES_NEAR,
+            };
+            self.choice.first_cases.push((position, cases));
+            if is_touched {
+                self.choice.near.push(position);
+            }
+        }
+    }
+
+    /// The rest of the grid.
+    fn add_rare_faults(&mut self) {
+        let episodes = self.grid.episodes().clone();
+        for kind in EpisodeKind::ALL.into_iter().filter(|kind| kind.is_rare()) {
+            if !episodes.is_possible(kind) || episodes.rate(kind) > 0.0 {
+                continue;
+            }
+            if !kind.has_service() {
+                self.add(Site::new(Fault::Episode(kind), None, self.grid.screening));
+            }
+            // The settings of releases and evictions act under no fault of a service.
+            if self.touches.iter().all(|touch| touch.key.starts_with("deployment.")) {
+                continue;
+            }
+            for service in episodes.targets(kind) {
+                let name = self.grid.model.scenario().services[service.index()].name.clone();
+                if self.is_felt(&name, kind) {
+                    self.add(Site::new(Fault::Episode(kind), Some(name), self.grid.screening));
+                }
+            }
+        }
+    }
+
+    /// No error rate shows what a change does to a worker or an operator, but its restarts do.
+    fn add_idle_workloads(&mut self) {
+        let scenario = self.grid.model.scenario().clone();
+        for (service, rates) in scenario.services.iter().zip(scenario.request_rates()) {
+            let can_restart = |touch: &Touch| touch.concerns(&service.name) && touch.can_restart();
+            let is_idle = !service.external && rates.iter().all(|rate| *rate == 0.0);
+            if !is_idle || !self.touches.iter().any(can_restart) {
+                continue;
+            }
+            for kind in IDLE_KINDS {
+                // A screened run ends once its requests have settled, which is before any restart.
+                let name = Some(service.name.clone());
+                let mut site = Site::new(Fault::Episode(kind), name, Size::Whole);
+                site.is_idle = true;
+                self.add(site);
+            }
+        }
+    }
+
+    /// Repeats a site with a passing or a lasting fault, unless its usual lengths have that already.
+    fn add_lengths(&mut self, reactions: &Reactions) {
+        for (position, _) in self.choice.first_cases.clone() {
+            let usual = self.grid.sites[position].clone();
+            let Fault::Episode(kind) = usual.fault else { continue };
+            let service = usual.service.as_deref();
+            if service.is_some_and(|name| !self.is_felt(name, kind)) {
+                continue;
+            }
+
+            // Faults of most kinds last from once to 2.7 times the shortest.
+            let shortest = self.grid.episodes().shortest(kind, self.grid.measured_time(&usual));
+            let typical = shortest.saturating_mul(2);
+            let passing = reactions.length(kind, service, Length::Passing);
+            let lasting = reactions.length(kind, service, Length::Lasting);
+            let missing = [
+                passing.filter(|length| *length < typical),
+                lasting.filter(|length| *length > typical),
+            ];
+            for length in missing.into_iter().flatten() {
+                let mut site = usual.clone();
+                site.length = Some(length);
+                site.is_long |= length > typical;
+                self.add(site);
+            }
+        }
+    }
+
+    fn add(&mut self, mut site: Site) {
+        site.is_long |= is_long(self.touches, &site);
+        let is_broken_route = site.fault == Fault::Episode(EpisodeKind::BrokenRoute);
+        let cases = if is_broken_route { CASES_BROKEN_ROUTE } else { CASES_ADDED };
+        self.choice.first_cases.push((self.grid.add(site), cases));
+    }
+
+    /// Whether a fault strikes a changed service, or the whole of one that it depends on. To the
+    /// changed service, a fault further down looks like one of these.
+    fn is_felt(&self, service: &str, kind: EpisodeKind) -> bool {
+        let services = &self.grid.model.scenario().services;
+        let changed = services.iter().filter(|caller| self.grid.reach.distance(&caller.name) == 0);
+        let mut needed = changed.flat_map(|caller| {
+            let checked = caller.needs.iter().chain(&caller.readiness_needs).copied();
+            caller.calls().map(|call| call.service).chain(checked)
+        });
+        self.grid.reach.distance(service) == 0
+            || (kind.part() == Some(Part::Service)
+                && needed.any(|callee| services[callee.index()].name == service))
+    }
+
+    fn is_dependency(&self, name: &str) -> bool {
+        let services = &self.grid.model.scenario().services;
+        services.iter().any(|service| service.external && service.name == name)
+    }
+}
+
+fn touches_at<'t>(touches: &'t [Touch], site: &Site) -> impl Iterator<Item = &'t Touch> {
+    touches.iter().filter(|touch| site.service.as_ref().is_none_or(|name| touch.concerns(name)))
+}
+
+fn is_long(touches: &[Touch], site: &Site) -> bool {
+    touches_at(touches, site).any(|touch| needs_time(touch, site.fault))
+}
+
+fn is_punished_by_stalls(touch: &Touch) -> bool {
+    hms_settings::setting(&touch.key).is_some_and(|setting| {
+        setting.counter_cases(None, setting.tunable().default).contains(&CounterCase::ServiceStall)
+    })
+}
+
+/// Whether a change takes minutes to show under a fault.
+fn needs_time(touch: &Touch, fault: Fault) -> bool {
+    match fault {
+        Fault::Episode(EpisodeKind::Hang | EpisodeKind::ServiceHang | EpisodeKind::Down) => {
+            touch.key.starts_with("probes.")
+        }
+        Fault::Episode(EpisodeKind::SlowStart) => {
+            [Key::Startup, Key::Liveness, Key::SupervisorStartTimeout]
+                .iter()
+                .any(|limit| touch.key.starts_with(limit.name()))
+        }
+        Fault::Episode(EpisodeKind::Surge) => touch.key.starts_with("autoscaler"),
+        Fault::Episode(EpisodeKind::Drain) => touch.key.starts_with(Key::Budget.name()),
+        // In a short run, a quicker release would replace more pods, and seem worse.
+        Fault::Episode(EpisodeKind::Release) => true,
+        // A boot and a start would last into the end of a short run, and look like a collapse.
+        Fault::Episode(EpisodeKind::HostDown) => true,
+        Fault::None | Fault::Stated | Fault::Episode(_) => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use hms_inputs::{Inputs, Texts};
+    use hms_machine::Seed;
+    use hms_scenario::model::grid::{Cell, Failure};
+    use hms_trial::Detail;
+
+    use super::*;
+    use crate::cache::Cache;
+    use crate::outcomes::{Reach, Table};
+
+    const SHOP: &str = r#"version = 1
+run = { duration = "61s", warmup = "1s", running = true }
+cluster = { nodes = 2, zones = 2 }
+load = [{ service = "web", arrivals = "2/s", timeout = "10s", mix = { page = 1, cart = 1 } }]
+[[service]]
+name = "web"
+replicas = 2
+operation = [{ name = "page" }, { name = "cart", call = [{ service = "cache" }] }]
+[[service]]
+name = "cache"
+external = true
+"#;
+
+    /// The probe acts after 20 to 30 s, and the ejection after about 5 s.
+    const CHANGE: &str = "probes.readiness_timeout_seconds = 2\noutlier.enabled = true";
+
+    fn shop(episodes: &str, settings: &str) -> Inputs {
+        let texts = Texts {
+            scenario: format!("{SHOP}{episodes}"),
+            files: Vec::new(),
+            stack: format!("version = 1\nextends = \"kubernetes\"\n{settings}"),
+        };
+        Inputs::from_texts(texts, Seed(1), Detail::Changes).unwrap()
+    }
+
+    /// The cells in which the first cases of the change have a fault.
+    fn tried(episodes: &str) -> BTreeSet<Cell> {
+        let [before, after] = ["", CHANGE].map(|settings| shop(episodes, settings));
+        let touches = Touch::between(before.stack(), after.stack());
+        let cache = Cache::new();
+        let table = Table::new(&cache, 1, &|_| true).unwrap();
+        let mut grid = Grid::new(&table, &before, Reach::of(&before, &touches)).unwrap();
+        let sides = [&before, &after].map(|side| grid.side(side).unwrap());
+        let first_cases = choose(&mut grid, sides, &touches).first_cases;
+        grid.run(&sides[..1], first_cases.clone()).unwrap();
+
+        let mut cells = BTreeSet::new();
+        for (site, cases) in first_cases {
+            let is_cache = grid.sites[site].service.as_deref() == Some("cache");
+            for episode in (0..cases).filter_map(|case| grid.episode(sides[0], site, case)) {
+                let seconds = (episode.end - episode.start).as_secs_f64();
+                for cell in episode.kind.cells() {
+                    let is_late = matches!(cell.failure, Failure::Slow | Failure::Silent);
+                    let fits = match cell.length {
+                        // Neither mechanism acts on a late route.
+                        _ if is_late && cell.part == Part::Route => true,
+                        Length::Passing => seconds < if is_late { 20.0 } else { 5.0 },
+                        Length::Lasting => seconds > if is_late { 30.0 } else { 5.0 },
+                    };
+                    if fits && is_cache == (cell.part == Part::Dependency) {
+                        cells.insert(*cell);
+                    }
+                }
+            }
+        }
+        cells
+    }
+
+    #[test]
+    fn each_cell_of_the_grid_is_tried_or_says_why_it_cannot_happen() {
+        let tried = tried("");
+        let manual = include_str!("../../../../docs/faults.md");
+        let rows = manual.lines().filter(|line| line.starts_with("| **"));
+        let table: Vec<_> = rows.flat_map(|row| row.split(" | ").skip(1)).collect();
+
+        for (position, cell) in Cell::all().into_iter().enumerate() {
+            let entry = table[position / 2];
+            match cell.kinds() {
+                Ok(kinds) => {
+                    assert!(tried.contains(&cell), "{cell:?} is not tried");
+                    assert!(kinds.iter().all(|kind| entry.contains(kind.name())), "{entry}");
+                }
+                Err(reason) => assert!(entry.contains(reason), "{entry}"),
+            }
+        }
+    }
+
+    #[test]
+    fn a_rare_kind_is_tried_unless_its_rate_is_stated_as_zero() {
+        let tried = tried("[episodes]\nhang = 1\noutage = 0");
+        let has = |kind: EpisodeKind| kind.cells().iter().any(|cell| tried.contains(cell));
+        assert!(has(EpisodeKind::BrokenRoute));
+        assert!(!has(EpisodeKind::Outage) && !has(EpisodeKind::Gray));
+    }
+}

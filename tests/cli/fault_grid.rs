@@ -1,0 +1,75 @@
+//! Harm that shows only under a rare fault, a long one, or at a workload without requests.
+
+use super::passing_faults::{harm, imported};
+use super::review::assert_replays;
+
+const PROXY: &str = "\
+defaults
+    mode http
+    timeout connect 2s
+    timeout server 60s
+frontend users
+    bind 127.0.0.1:80
+    default_backend web
+backend web
+    option httpchk GET /up
+    server a 127.0.0.1:81 check
+    server b 127.0.0.1:82 check
+";
+
+const PODS: &str = "\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: maps}
+spec:
+  replicas: 2
+  template:
+    metadata: {labels: {app: maps}}
+    spec:
+      containers:
+      - name: app
+        image: maps:1
+        livenessProbe: {httpGet: {path: /, port: 80}, timeoutSeconds: 8, failureThreshold: 4}
+";
+
+/// Four requests a second to a service, for two routes in turn.
+fn spans(service: &str) -> String {
+    let mut text = "trace_id,span_id,parent_id,service,name,start_ms,duration_ms\n".to_owned();
+    for (number, route) in (1..=120_u64).zip(["list", "cart"].iter().cycle()) {
+        let start = 1_700_000_000_000 + 250 * number;
+        text += &format!("{number},1,,{service},GET /{route},{start},20\n");
+    }
+    text
+}
+
+#[test]
+fn retries_with_ejection_are_harm_when_one_route_is_broken() {
+    let bench = imported(&[("spans.csv", &spans("web")), ("haproxy.cfg", PROXY)]);
+    let changed = PROXY.replace(" check", " check observe layer7 on-error mark-down error-limit 4")
+        + "    retry-on 500\n";
+    let finding = harm(&bench, "haproxy.cfg", &changed);
+    assert!(finding["sentence"].as_str().unwrap().contains("one route of web"), "{finding}");
+    assert_replays(&bench, &finding);
+}
+
+#[test]
+fn slow_checks_last_long_enough_for_the_changed_probe_to_act() {
+    let bench = imported(&[("spans.csv", &spans("maps")), ("pods.yaml", PODS)]);
+    let finding = harm(&bench, "pods.yaml", &PODS.replace("Seconds: 8", "Seconds: 1"));
+    let sentence = "More requests fail when the health checks of maps are slow for 60 s.";
+    assert_eq!(finding["sentence"], sentence);
+    assert_replays(&bench, &finding);
+}
+
+#[test]
+fn a_workload_without_requests_is_judged_by_its_restarts() {
+    let worker = PODS.replace("maps", "worker");
+    let files = |worker: &str| format!("{PODS}---\n{worker}");
+    let bench = imported(&[("spans.csv", &spans("maps")), ("pods.yaml", &files(&worker))]);
+    let finding = harm(&bench, "pods.yaml", &files(&worker.replace("Seconds: 8", "Seconds: 1")));
+    assert_eq!(finding["harm"], "restarts", "{finding}");
+    assert_eq!(finding["place"]["line"], 25);
+
+    bench.write("pods.yaml", &files(&worker.replace("Seconds: 8", "Seconds: 9")));
+    bench.hms(&["review", "my.toml", "--with", "pods.yaml"]).ok();
+}
