@@ -15,6 +15,8 @@ use crate::settings::{DeclaredService, Scope, Setting, System, SystemSettings};
 pub(super) struct Joined<'a> {
     /// The declaration of each service of the model.
     pub(super) declared: Vec<Option<&'a DeclaredService>>,
+    /// The positions of the services that are backends of a proxy.
+    pub(super) backends: BTreeSet<usize>,
     /// The settings of each scope by their keys, in the order of the files. Scopes that match
     /// nothing in the model are left out.
     pub(super) scopes: Vec<(Scope, BTreeMap<&'a str, &'a Setting>)>,
@@ -40,7 +42,12 @@ impl<'a> Joined<'a> {
         notes: &mut Notes,
     ) -> Joined<'a> {
         let index = Index::new(model, loads, settings);
-        let mut joined = Joined { declared: vec![None; model.services.len()], scopes: Vec::new() };
+        let backends = settings.services.iter().filter(|service| service.backend_ports.is_some());
+        let mut joined = Joined {
+            declared: vec![None; model.services.len()],
+            backends: backends.filter_map(|backend| index.find(&backend.name)).collect(),
+            scopes: Vec::new(),
+        };
         let mut renamed = Vec::new();
         let mut untraced = Vec::new();
         for service in &settings.services {

@@ -4,6 +4,7 @@
 
 mod allowances;
 mod declared;
+mod direct;
 mod join;
 mod narrow;
 mod plan;
@@ -160,7 +161,8 @@ pub fn import(
     }
     narrow::ranges(&mut plan, model, &options.usage, &settings.pools, &mut notes);
     let scenario = write(&plan, &mut notes);
-    let stack = stack::write(settings, &joined, &mut notes);
+    let direct = direct::callees(model, &settings.systems, &joined, &mut notes);
+    let stack = stack::write(settings, &joined, &direct, &mut notes);
     notes.0.shared_sort_by_key(|note| (note.kind, note.place.is_some()));
     Ok(Import { scenario, stack, notes: notes.0 })
 }

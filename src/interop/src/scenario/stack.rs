@@ -1,15 +1,22 @@
 //! Writes the baseline: the user's settings as a stack file.
 
-use super::Notes;
+use std::collections::BTreeMap;
+
 use super::join::Joined;
 use super::text::{self, Toml, quoted};
-use crate::settings::{self, Baseline, Scope, System, SystemSettings, Value};
+use super::{Notes, direct};
+use crate::settings::{self, Baseline, Scope, Setting, System, SystemSettings, Value};
 
 /// The system of an import without settings. Its defaults have no timeout and retry no error, so
 /// they leave the measured behaviour as it is, and a search has all usual settings to change.
 const ASSUMED_SYSTEM: System = System::Istio;
 
-pub(super) fn write(settings: &SystemSettings, joined: &Joined<'_>, notes: &mut Notes) -> String {
+pub(super) fn write(
+    settings: &SystemSettings,
+    joined: &Joined<'_>,
+    direct_callees: &[&str],
+    notes: &mut Notes,
+) -> String {
     let mut out = Toml::default();
     out.comment("Your settings today, as `hms import` read them: the baseline of `hms evolve`.");
     out.comment("A value without a place is a default of its system.");
@@ -32,38 +39,50 @@ pub(super) fn write(settings: &SystemSettings, joined: &Joined<'_>, notes: &mut 
             .get("connections.enabled")
             .is_some_and(|switch| switch.value == Value::Switch(true))
     });
-    for (scope, settings) in whole.into_iter().chain(overrides) {
-        let selectors = match scope {
-            Scope::Stack => Vec::new(),
-            Scope::Service(name) => vec![("service", Some(name))],
-            Scope::Calls { from, to, operation } => {
-                vec![
-                    ("from", from.as_ref()),
-                    ("to", to.as_ref()),
-                    ("operation", operation.as_ref()),
-                ]
-            }
-        };
-        if *scope != Scope::Stack {
+    for (scope, settings) in whole {
+        write_scope(&mut out, scope, settings, has_pool);
+    }
+    // Among equals the later table wins, which must be that of a client library.
+    for callee in direct_callees {
+        let values = direct::settings(callee, &settings.systems, joined);
+        if !values.is_empty() {
             out.table("[[override]]", "");
-        }
-        for (key, name) in selectors {
-            if let Some(name) = name {
-                out.set(key, quoted(name));
-            }
-        }
-        for (key, setting) in settings {
-            // The default limits of a connection pool that no call has would only cause warnings.
-            if key.starts_with("connections.") && setting.place.is_none() && !has_pool {
-                continue;
-            }
-            match &setting.place {
-                Some(place) => out.set_with(key, value(&setting.value), &place.to_string()),
-                None => out.set(key, value(&setting.value)),
-            }
+            out.set_with("to", quoted(callee), "assumed: these calls pass no proxy");
+            values.iter().for_each(|(key, stated)| out.set(key, value(stated)));
         }
     }
+    for (scope, settings) in overrides {
+        write_scope(&mut out, scope, settings, has_pool);
+    }
     out.0
+}
+
+fn write_scope(out: &mut Toml, scope: &Scope, settings: &BTreeMap<&str, &Setting>, has_pool: bool) {
+    let selectors = match scope {
+        Scope::Stack => Vec::new(),
+        Scope::Service(name) => vec![("service", Some(name))],
+        Scope::Calls { from, to, operation } => {
+            vec![("from", from.as_ref()), ("to", to.as_ref()), ("operation", operation.as_ref())]
+        }
+    };
+    if *scope != Scope::Stack {
+        out.table("[[override]]", "");
+    }
+    for (key, name) in selectors {
+        if let Some(name) = name {
+            out.set(key, quoted(name));
+        }
+    }
+    for (key, setting) in settings {
+        // The default limits of a connection pool that no call has would only cause warnings.
+        if key.starts_with("connections.") && setting.place.is_none() && !has_pool {
+            continue;
+        }
+        match &setting.place {
+            Some(place) => out.set_with(key, value(&setting.value), &place.to_string()),
+            None => out.set(key, value(&setting.value)),
+        }
+    }
 }
 
 fn one_or_list(names: &[&str]) -> String {

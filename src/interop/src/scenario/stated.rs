@@ -11,7 +11,7 @@ use hms_scenario::model::{self as stated, Scenario};
 use super::join::{Joined, declared_names};
 use super::plan::Plan;
 use super::write::Writer;
-use super::{Notes, Options, narrow, stack, text, wire};
+use super::{Notes, Options, direct, narrow, stack, text, wire};
 use crate::error::BadInput;
 use crate::model::{
     Access, Bins, Call, Concurrency, Figures, Load, Mode, Model, Operation, Role, Service, Target,
@@ -35,6 +35,8 @@ pub struct Stated {
     pub stack: String,
     /// Where the files state the settings of that stack.
     pub places: Vec<(Scope, String, Place)>,
+    /// The services whose calls do not pass the proxy of these files.
+    pub direct_callees: Vec<String>,
     /// All that the files contain. The subjects have the scenario's names where it has them.
     pub objects: Vec<Object>,
     /// What manifests show of the pods of each service.
@@ -97,12 +99,14 @@ pub fn read(scenario: &Scenario, sources: &[Source]) -> Result<Stated, BadInput>
         .iter()
         .zip(&services)
         .filter_map(|(declared, name)| Some((name.clone(), (*declared)?.pods.clone()?)));
+    let direct = direct::callees(&model, &settings.systems, &joined, notes);
     Ok(Stated {
         pods: pods.collect(),
         empty_hosts: settings.empty_hosts.clone(),
         services: read_values(&written, "[[service]]", &services),
         loads: read_values(&written, "[[load]]", &loads),
-        stack: stack::write(&settings, &joined, notes),
+        stack: stack::write(&settings, &joined, &direct, notes),
+        direct_callees: direct.into_iter().map(str::to_owned).collect(),
         is_related: !related.is_empty() || (foreign.is_empty() && !places.is_empty()),
         foreign: foreign.into_iter().cloned().collect(),
         places,

@@ -57,7 +57,7 @@ pub(super) fn note_statuses<'a>(
     }
 }
 
-/// Makes a proxy a system of the baseline, so that all calls get its defaults. Other files had
+/// Makes a proxy a system of the baseline, so that calls get its defaults. Other files had
 /// `declared` services before it was read.
 pub(super) fn add_system(found: &mut SystemSettings, system: System, declared: usize) {
     let name = system.name();
@@ -67,8 +67,8 @@ pub(super) fn add_system(found: &mut SystemSettings, system: System, declared: u
     }
     if found.services[..declared].iter().any(|service| !service.calls.is_empty()) {
         let text = format!(
-            "calls between services get the retries and balancing of {name} too; if they do not \
-             pass it, import its files apart"
+            "calls from other services to the backends of {name} pass it too; if they do not, \
+             import its files apart"
         );
         found.notes.push(Note { kind: NoteKind::Assumed, text, place: None });
     }

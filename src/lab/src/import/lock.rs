@@ -86,6 +86,10 @@ pub(crate) struct Lock {
     /// The services whose users pass a proxy that HMS does not read.
     #[serde(default)]
     pub(crate) behind_unknown_proxy: BTreeSet<String>,
+    /// The services whose calls do not pass the proxy; `None` in the lock of a release that gave
+    /// all calls the proxy's defaults, and read one location of each upstream.
+    #[serde(default)]
+    pub(crate) direct_callees: Option<Vec<String>>,
     /// Rendered places of what the model has, each with its place in a real file.
     #[serde(default)]
     pub(crate) origins: Vec<(Place, Place)>,
@@ -199,6 +203,7 @@ impl Lock {
                 .collect(),
             empty_hosts: stated.empty_hosts,
             behind_unknown_proxy: behind.map(|(name, _)| name.clone()).collect(),
+            direct_callees: Some(stated.direct_callees),
             origins: Vec::new(),
             with_secrets: with_secrets.map(|object| without_hashes(&object.name)).collect(),
         }

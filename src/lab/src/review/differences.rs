@@ -277,6 +277,27 @@ pub(super) fn has_cause(edit: &Edit, differences: &[Difference<'_>]) -> bool {
         })
 }
 
+/// Removes the edits that only come from reading a proxy's file more exactly than the release that
+/// wrote the lock. Returns a note if there are any.
+pub(super) fn drop_rereadings([old, new]: [&Lock; 2], edits: &mut Vec<Edit>) -> Option<Remark> {
+    if old.direct_callees.is_some() || edits.iter().any(|edit| edit.topic() == "system") {
+        return None;
+    }
+
+    let is_direct = |edit: &Edit| {
+        let mut callees = new.direct_callees.iter().flatten();
+        matches!(edit.scope, Scope::Calls { from: None, operation: None, .. })
+            && callees.any(|callee| edit.service() == Some(callee))
+            && [old, new].iter().all(|lock| lock.place(&edit.scope, &edit.key).is_none())
+    };
+
+    let count = edits.len();
+    edits.retain(|edit| !is_direct(edit));
+    let text = "The model is from an earlier version, which gave a proxy's settings to calls that \
+        do not get them. Import the unchanged files again.";
+    (edits.len() < count).then(|| Remark { text: text.to_owned(), place: None })
+}
+
 /// The line that states an edit, or else the difference that is most like it.
 pub(super) fn locate(edit: &Edit, new: &Lock, differences: &[Difference<'_>]) -> Option<Place> {
     new.place(&edit.scope, &edit.key).or_else(|| {

@@ -17,7 +17,9 @@ use hms_stack::Configuration;
 use hms_study::outcomes::Touch;
 use hms_trial::settings::{Overrides, Scope, effective};
 
-use super::differences::{differences, has_cause, locate, moved, not_modelled, unread};
+use super::differences::{
+    differences, drop_rereadings, has_cause, locate, moved, not_modelled, unread,
+};
 use super::edits::{self, Edit};
 use super::error::Error;
 use super::evidence::{self, assumed_work};
@@ -78,7 +80,7 @@ impl Proposal {
         let mut old = lock.unwrap_or_default();
         routes::renumber(&mut old);
         let (new, origins) = read_files(model, file, paths, &old, stop)?;
-        let notes = if has_lock { evidence::notes_on(&new) } else { Vec::new() };
+        let mut notes = if has_lock { evidence::notes_on(&new) } else { Vec::new() };
         let stack = parse_stack(&new.stack)?;
         let old_stack = if has_lock {
             let old_stack = parse_stack(&old.stack)?;
@@ -101,6 +103,9 @@ impl Proposal {
         let mut edits = edits::of_scenario(model, &old, &new);
         edits.extend(edits::of_stack(model, old_stack, stack));
         edits.retain(|edit| !has_lock || has_cause(edit, &differences));
+        if has_lock {
+            notes.extend(drop_rereadings([&old, &new], &mut edits));
+        }
         let changed = edits::apply(model, &edits)?;
         for edit in &mut edits {
             edit.place = locate(edit, &new, &differences);
