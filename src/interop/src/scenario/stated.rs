@@ -18,7 +18,7 @@ use crate::model::{
 };
 use crate::route;
 use crate::settings::names::Names;
-use crate::settings::{self, Object, Pods, Scope};
+use crate::settings::{self, Coverage, Object, Pods, Scope};
 use crate::source::{Place, Source};
 
 /// Keys with their values as TOML, by the name of a service or load.
@@ -37,6 +37,8 @@ pub struct Stated {
     pub places: Vec<(Scope, String, Place)>,
     /// The services whose calls do not pass the proxy of these files.
     pub direct_callees: Vec<String>,
+    /// What the model makes of the other lines of proxies.
+    pub coverage: Coverage,
     /// All that the files contain. The subjects have the scenario's names where it has them.
     pub objects: Vec<Object>,
     /// What manifests show of the pods of each service.
@@ -106,6 +108,7 @@ pub fn read(scenario: &Scenario, sources: &[Source]) -> Result<Stated, BadInput>
         services: read_values(&written, "[[service]]", &services),
         loads: read_values(&written, "[[load]]", &loads),
         stack: stack::write(&settings, &joined, &direct, notes),
+        coverage: settings.coverage.clone(),
         direct_callees: direct.into_iter().map(str::to_owned).collect(),
         is_related: !related.is_empty() || (foreign.is_empty() && !places.is_empty()),
         foreign: foreign.into_iter().cloned().collect(),

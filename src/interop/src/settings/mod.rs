@@ -1,6 +1,7 @@
 //! The settings of real systems in the terms of a stack file.
 
 mod cluster_proxies;
+mod coverage;
 mod directives;
 mod envoy;
 mod export;
@@ -15,6 +16,7 @@ mod kubernetes;
 mod links;
 pub mod names;
 mod nginx;
+mod paths;
 mod pools;
 mod proxy;
 mod range;
@@ -36,6 +38,7 @@ use hms_scenario::file::ScalingRate;
 use hms_scenario::model::Domain;
 pub use hms_settings::System;
 
+pub use self::coverage::{Coverage, UndecidedRule};
 pub use self::export::{Call, Export, Request, Service, Unsupported, value_in};
 pub use self::fields::{Field, Object};
 use self::kubernetes::Manifests;
@@ -457,6 +460,8 @@ pub struct SystemSettings {
     pub settings: Vec<Setting>,
     /// What was read, assumed and ignored.
     pub notes: Vec<Note>,
+    /// What the model makes of the other lines of proxies.
+    pub(crate) coverage: Coverage,
     /// What the readers have left so far. It ends up in the notes.
     pub(crate) unread: Unread,
 }

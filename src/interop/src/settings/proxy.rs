@@ -82,8 +82,10 @@ type Edit =
 /// What differs between such proxies.
 pub(super) struct Proxy {
     pub(super) system: System,
-    /// Whether [`RESENDS`] can differ between the operations of a service.
-    pub(super) exempts_operations: bool,
+    /// Whether a key can differ between the operations of a service.
+    pub(super) is_of_route: fn(&str) -> bool,
+    /// Whether it cannot.
+    pub(super) is_of_backend: fn(&str) -> bool,
     /// Its name in messages.
     pub(super) name: &'static str,
     /// Its word for the servers of one service.

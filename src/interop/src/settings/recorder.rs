@@ -118,7 +118,7 @@ impl Recorder<'_> {
         self.real("retry.jitter", 2.0 * spread / (1.0 + spread), None);
     }
 
-    fn push(&mut self, key: &str, stated: Value, place: Option<Place>) {
+    pub(super) fn push(&mut self, key: &str, stated: Value, place: Option<Place>) {
         let value = within_range(key, &stated);
         if value != stated {
             let text = format!("`{key}` is {value}, the nearest to {stated} that the model allows");

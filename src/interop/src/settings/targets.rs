@@ -11,7 +11,7 @@ use hms_machine::sort::SharedSort;
 use hms_settings::Field;
 
 use super::names::Names;
-use super::proxy::{Proxy, RESENDS, is_resend};
+use super::proxy::{Proxy, RESENDS};
 use super::{Call, Export, Request, Scope, Setting, System, SystemSettings, Value, value_in};
 use crate::patch::FileChange;
 use crate::source::Source;
@@ -195,7 +195,7 @@ pub(super) fn assign<Id: Clone + Ord>(
 /// As [`assign`], for a proxy that configures all calls to a service together. The id of a part is
 /// its name in the files. Without files, it is a name that the proxy accepts.
 ///
-/// Where operations differ in [`RESENDS`], each has a target for these, after that of its backend.
+/// Where operations differ, each has a target for the keys of routes, after that of its backend.
 pub(super) fn assign_to_backends(
     request: &Request<'_>,
     found: &SystemSettings,
@@ -220,11 +220,7 @@ pub(super) fn assign_to_backends(
     let backend_word = proxy.backend_word;
     let protocols =
         BTreeMap::from_iter(found.services.iter().map(|service| (&service.name, service.protocol)));
-    let split = if proxy.exempts_operations {
-        split_services(request, found, &backends)
-    } else {
-        BTreeSet::new()
-    };
+    let split = split_services(request, found, proxy, &backends);
     let locate = |call: &Call, key: &str| {
         let names = backends.get(call.to.as_str()).map_or(&[][..], Vec::as_slice);
         let name = match names {
@@ -237,7 +233,7 @@ pub(super) fn assign_to_backends(
         };
         let protocol = call.wire.protocol.or(protocols.get(name).copied().flatten());
         check_acts(&Wire { protocol, ..call.wire.clone() }, proxy.system, key)?;
-        let is_split = is_resend(key) && split.contains(call.to.as_str());
+        let is_split = (proxy.is_of_route)(key) && split.contains(call.to.as_str());
         let operation = if is_split { &call.operation } else { &None };
         let scope = |to: &str| Scope::Calls {
             from: None,
@@ -264,21 +260,22 @@ pub(super) fn assign_to_backends(
     targets.shared_sort_by(|target, other| target.part.cmp(&other.part));
     for target in targets.iter_mut().filter(|target| split.contains(target.calls[0].to.as_str())) {
         target.has_side_effect =
-            if target.is_operation() { is_resend } else { |key| !is_resend(key) };
+            if target.is_operation() { proxy.is_of_route } else { proxy.is_of_backend };
     }
     targets
 }
 
-/// The services of which the request or the files give an operation [`RESENDS`] of its own.
+/// The services of which the request or the files give an operation settings of its own.
 fn split_services<'a>(
     request: &Request<'a>,
     found: &SystemSettings,
+    proxy: &Proxy,
     backends: &BTreeMap<&str, Vec<String>>,
 ) -> BTreeSet<&'a str> {
     let mut named = BTreeSet::new();
     for setting in request.baseline.iter().chain(request.changes).chain(&found.settings) {
         if let Scope::Calls { to, operation: Some(_), .. } = &setting.scope
-            && is_resend(&setting.key)
+            && (proxy.is_of_route)(&setting.key)
         {
             named.insert(to.as_deref());
         }

@@ -131,8 +131,8 @@ fn other_balancing(system: System, request: &Request<'_>, calls: &[&Call]) -> Ve
 }
 
 fn retries_of_reads(system: System, request: &Request<'_>, calls: &[&Call]) -> Vec<Setting> {
-    // These have no routes for reads, and the search knows what they repeat.
-    if matches!(system, System::Nginx | System::Resilience4j) {
+    // It has no routes for reads, and the search knows what it repeats.
+    if system == System::Resilience4j {
         return Vec::new();
     }
     let (writes, reads): (Vec<&Call>, Vec<&Call>) = calls.iter().partition(|call| call.is_write);

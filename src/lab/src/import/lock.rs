@@ -93,6 +93,9 @@ pub(crate) struct Lock {
     /// Rendered places of what the model has, each with its place in a real file.
     #[serde(default)]
     pub(crate) origins: Vec<(Place, Place)>,
+    /// What the model makes of the lines of proxies that state no setting.
+    #[serde(skip)]
+    pub(crate) coverage: settings::Coverage,
     /// The objects with values that have no digest.
     #[serde(skip)]
     pub(crate) with_secrets: BTreeSet<String>,
@@ -105,6 +108,9 @@ pub(crate) struct Object {
     pub(crate) place: Place,
     subjects: BTreeSet<String>,
     pub(crate) fields: Vec<Field>,
+    /// Its lines among [`settings::Coverage::followed`].
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) followed_lines: BTreeSet<usize>,
 }
 
 /// As [`settings::Field`].
@@ -167,6 +173,10 @@ impl Lock {
         let object = |object: &settings::Object| Object {
             name: without_hashes(&object.name),
             place: object.place.clone(),
+            followed_lines: (stated.coverage.followed.iter())
+                .filter(|place| place.file == object.place.file)
+                .filter_map(|place| place.line)
+                .collect(),
             subjects: object.subjects.iter().map(without_hashes).collect(),
             fields: object.fields.iter().map(field).collect(),
         };
@@ -204,6 +214,7 @@ impl Lock {
             empty_hosts: stated.empty_hosts,
             behind_unknown_proxy: behind.map(|(name, _)| name.clone()).collect(),
             direct_callees: Some(stated.direct_callees),
+            coverage: stated.coverage.clone(),
             origins: Vec::new(),
             with_secrets: with_secrets.map(|object| without_hashes(&object.name)).collect(),
         }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use hms_interop::settings;
 use hms_interop::source::Place;
 use hms_settings::System;
 use hms_trial::settings::Scope;
@@ -10,6 +11,7 @@ use hms_trial::settings::Scope;
 use super::edits::Edit;
 use super::result::{Remark, listed};
 use super::routes::is_followed;
+use crate::import::files::read_source;
 use crate::import::lock::{Field, Lock, Object, likeness};
 
 /// Links fields of the user's files to the keys of the model that they can change.
@@ -125,10 +127,7 @@ const COMPANIONS: [Companion; 3] = [
         key_prefix: "active_check.",
         lines: &["option httpchk GET /", "http-check expect status 200-499", "path: /"],
     },
-    Companion {
-        key_prefix: "retry",
-        lines: &["http-request wait-for-body time 60s", "- 500", "- 502", "- 503", "- 504"],
-    },
+    Companion { key_prefix: "retry", lines: &["- 500", "- 502", "- 503", "- 504"] },
     Companion { key_prefix: "", lines: &["- name: \":method\"", "exact: GET", "exact: HEAD"] },
 ];
 
@@ -136,12 +135,21 @@ const COMPANIONS: [Companion; 3] = [
 pub(super) struct Difference<'a> {
     /// The version that has the field.
     lock: &'a Lock,
-    object: &'a Object,
-    field: &'a Field,
-    place: Place,
+    pub(super) object: &'a Object,
+    pub(super) field: &'a Field,
+    pub(super) place: Place,
 }
 
 impl Difference<'_> {
+    /// Whether this version of the files has the field.
+    pub(super) fn is_in(&self, lock: &Lock) -> bool {
+        std::ptr::eq(self.lock, lock)
+    }
+
+    pub(super) fn is_followed_line(&self) -> bool {
+        self.field.line.is_some_and(|line| self.object.followed_lines.contains(&line))
+    }
+
     fn has_topic_of(&self, edit: &Edit) -> bool {
         // Skip the name of the container: one called `server` or `worker` would match a topic.
         let path = self.field.path.to_lowercase();
@@ -180,15 +188,14 @@ impl Difference<'_> {
     /// Whether the field only accompanies settings, such as the host of a new DestinationRule. It
     /// needs no remark if an edit explains another field of its object.
     fn is_boilerplate(&self, [old, new]: [&Lock; 2], edits: &[Edit]) -> bool {
-        let Difference { lock, object, field, .. } = *self;
+        let Difference { object, field, .. } = *self;
         let is_address = field.path.ends_with("apiVersion")
             || (field.is_modelled && [".host", "Ref"].iter().any(|part| field.path.contains(part)));
         let is_object_in_both = old.has_object(&object.name) && new.has_object(&object.name);
-        if is_address && !is_target(field) && !is_object_in_both {
+        if (is_address && !is_target(field) && !is_object_in_both) || self.is_followed_line() {
             return true;
         }
-        let is_added = std::ptr::eq(lock, new);
-        is_added && (is_followed(old, object, field, edits) || self.is_scaffold(old, edits))
+        self.is_in(new) && (is_followed(old, object, field, edits) || self.is_scaffold(old, edits))
     }
 
     /// Whether an edit is of this object and topic. `sources` are the differences at its place.
@@ -237,18 +244,34 @@ pub(super) fn differences<'a>(old: &'a Lock, new: &'a Lock) -> Vec<Difference<'a
     differences
 }
 
-/// The fields of `lock` that `other` lacks. Lines can repeat, so each is matched only once.
+/// The fields of `lock` that `other` lacks. Lines can repeat, so each is matched only once, and
+/// first with a line under the same heading.
 fn fields_only_in<'a>(lock: &'a Lock, other: &Lock) -> Vec<(&'a Object, &'a Field)> {
-    let mut unmatched: BTreeMap<_, usize> = BTreeMap::new();
-    for (object, field) in other.fields() {
-        *unmatched.entry((&object.name, &field.path, field.digest)).or_default() += 1;
+    let mut unmatched: BTreeMap<_, Vec<u64>> = BTreeMap::new();
+    for (object, field, heading) in with_headings(other) {
+        unmatched.entry((&object.name, &field.path, field.digest)).or_default().push(heading);
     }
+    let mut fields = with_headings(lock);
+    for needs_heading in [true, false] {
+        fields.retain(|&(object, field, heading)| {
+            let headings = unmatched.entry((&object.name, &field.path, field.digest)).or_default();
+            let position = headings.iter().position(|other| !needs_heading || *other == heading);
+            position.map(|at| headings.remove(at)).is_none()
+        });
+    }
+    fields.into_iter().map(|(object, field, _)| (object, field)).collect()
+}
+
+/// Every field, with the digest of the last line that began a section of a proxy.
+fn with_headings(lock: &Lock) -> Vec<(&Object, &Field, u64)> {
+    const HEADINGS: [&str; 5] = ["backend", "frontend", "listen", "location", "upstream"];
     let mut fields = Vec::new();
+    let mut heading = 0;
     for (object, field) in lock.fields() {
-        match unmatched.get_mut(&(&object.name, &field.path, field.digest)) {
-            Some(0) | None => fields.push((object, field)),
-            Some(count) => *count -= 1,
+        if HEADINGS.contains(&field.path.as_str()) {
+            heading = field.digest;
         }
+        fields.push((object, field, heading));
     }
     fields
 }
@@ -279,7 +302,11 @@ pub(super) fn has_cause(edit: &Edit, differences: &[Difference<'_>]) -> bool {
 
 /// Removes the edits that only come from reading a proxy's file more exactly than the release that
 /// wrote the lock. Returns a note if there are any.
-pub(super) fn drop_rereadings([old, new]: [&Lock; 2], edits: &mut Vec<Edit>) -> Option<Remark> {
+pub(super) fn drop_rereadings(
+    [old, new]: [&Lock; 2],
+    differences: &[Difference<'_>],
+    edits: &mut Vec<Edit>,
+) -> Option<Remark> {
     if old.direct_callees.is_some() || edits.iter().any(|edit| edit.topic() == "system") {
         return None;
     }
@@ -290,9 +317,20 @@ pub(super) fn drop_rereadings([old, new]: [&Lock; 2], edits: &mut Vec<Edit>) -> 
             && callees.any(|callee| edit.service() == Some(callee))
             && [old, new].iter().all(|lock| lock.place(&edit.scope, &edit.key).is_none())
     };
+    let is_of_old_location = |edit: &Edit| {
+        let place = new.place(&edit.scope, &edit.key);
+        let is_cause = |difference: &Difference<'_>| match &place {
+            _ if difference.object.name != System::Nginx.name() => difference.has_topic_of(edit),
+            Some(place) => difference.place == *place,
+            None => difference.field.path == "location",
+        };
+        matches!(edit.scope, Scope::Calls { operation: Some(_), .. })
+            && new.has_object(System::Nginx.name())
+            && !differences.iter().any(is_cause)
+    };
 
     let count = edits.len();
-    edits.retain(|edit| !is_direct(edit));
+    edits.retain(|edit| !is_direct(edit) && !is_of_old_location(edit));
     let text = "The model is from an earlier version, which gave a proxy's settings to calls that \
         do not get them. Import the unchanged files again.";
     (edits.len() < count).then(|| Remark { text: text.to_owned(), place: None })
@@ -390,20 +428,34 @@ pub(super) fn moved(locks: [&Lock; 2], differences: &[Difference<'_>]) -> Option
     })
 }
 
-/// The unread files that are new or changed. Their folder may be another checkout.
-pub(super) fn unread([old, new]: [&Lock; 2]) -> Option<Remark> {
+/// The unread files that are new or changed, and each broken one with its line. Their folder may be
+/// another checkout.
+pub(super) fn unread([old, new]: [&Lock; 2]) -> Vec<Remark> {
     let key = |(file, digest): &(String, u64)| {
         (Path::new(file).file_name().map(ToOwned::to_owned), *digest)
     };
     let known = BTreeSet::from_iter(old.unread.iter().map(key));
-    let files = Vec::from_iter(
-        new.unread.iter().filter(|file| !known.contains(&key(file))).map(|(name, _)| name),
-    );
-    Some(Remark {
-        place: Some(Place { file: (*files.first()?).clone(), line: None }),
-        text: format!(
-            "New or changed, but malformed, unused or in an unknown format: {}.",
-            listed(files)
-        ),
-    })
+
+    let mut remarks = Vec::new();
+    let mut others = Vec::new();
+    for (name, _) in new.unread.iter().filter(|file| !known.contains(&key(file))) {
+        match read_source(Path::new(name)).ok().and_then(|source| settings::read(&[source]).err()) {
+            Some(error) => remarks.push(Remark {
+                text: format!("{name} cannot be read: {}. Fix: {}.", error.cause, error.fix)
+                    .replace(char::is_control, " "),
+                place: Some(error.place),
+            }),
+            None => others.push(name),
+        }
+    }
+    if let Some(&first) = others.first() {
+        remarks.push(Remark {
+            place: Some(Place { file: first.clone(), line: None }),
+            text: format!(
+                "New or changed, but unused or in an unknown format: {}.",
+                listed(others)
+            ),
+        });
+    }
+    remarks
 }

@@ -18,6 +18,7 @@
 
 mod blocked;
 mod differences;
+mod doubts;
 mod edits;
 mod error;
 mod evidence;
@@ -29,6 +30,8 @@ mod report;
 mod result;
 mod risks;
 mod routes;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -38,6 +41,7 @@ use hms_inputs::Inputs;
 use hms_inputs::shell::quoted;
 pub use hms_interop::source::Place;
 use hms_machine::format::counted;
+use hms_machine::sort::SharedSort;
 use hms_study::cache::Cache;
 use hms_study::outcomes::{Examination, Grid, Reach, Table, note_on_missing_episodes};
 pub use hms_study::outcomes::{Fault, Figure};
@@ -151,7 +155,7 @@ fn review_proposal(
     stop: Stop<'_>,
 ) -> Result<Review, Error> {
     let is_map = proposal.is_none();
-    let Proposal { mut groups, not_modelled: mut not_judged, mut notes } =
+    let Proposal { mut groups, not_modelled: mut not_judged, doubts, mut notes } =
         proposal.unwrap_or_default();
     for group in &mut groups {
         group.change.is_accepted = options.accept.contains(&group.change.id);
@@ -173,7 +177,7 @@ fn review_proposal(
     let run = &options.run_command();
     let open = &reached_groups(model, &groups, &mut not_judged);
     let mut trials = 0;
-    let (cells, findings) = if is_map {
+    let (cells, mut findings) = if is_map {
         let grid = &mut Grid::new(table, model, Reach::whole(model))?;
         let map =
             Map { today: grid.side(model)?, grid, watch: &watch, file: &options.scenario, run };
@@ -203,9 +207,14 @@ fn review_proposal(
     let services_left_out =
         if is_partial { model.scenario().services.len() - tried.len() } else { 0 };
     let blocked = blocked::by_change(model, &changed, &groups, &mut not_judged);
+    let is_harm = |finding: &Finding| {
+        finding.kind == Kind::New && !doubts.iter().any(|doubt| doubt.could_reverse(finding))
+    };
+    // The headline tells the first finding.
+    findings.shared_sort_by_key(|finding| !is_harm(finding));
     let verdict = if is_map {
         Verdict::Risks
-    } else if !blocked.is_empty() || findings.iter().any(|finding| finding.kind == Kind::New) {
+    } else if !blocked.is_empty() || findings.iter().any(is_harm) {
         Verdict::Harm
     } else if !not_judged.is_empty() {
         Verdict::NotJudged
@@ -264,6 +273,9 @@ fn headline(verdict: Verdict, findings: &[Finding], cells: &[Cell]) -> String {
         (Verdict::Risks, None) => format!("No fault hurt users much in {cases}."),
         (Verdict::Harm, first) => format!("The change does harm: {}", first.unwrap_or_default()),
         (Verdict::Unchanged, _) => "The files have no new change.".to_owned(),
+        (Verdict::NotJudged, Some(first)) if findings[0].kind == Kind::New => {
+            format!("Not judged: unless a line that the model lacks prevents it, {first}")
+        }
         (Verdict::NotJudged, _) if cells.is_empty() => {
             "Not judged: the files change nothing that the model can test.".to_owned()
         }

@@ -20,6 +20,7 @@ use hms_trial::settings::{Overrides, Scope, effective};
 use super::differences::{
     differences, drop_rereadings, has_cause, locate, moved, not_modelled, unread,
 };
+use super::doubts::{Doubt, doubts};
 use super::edits::{self, Edit};
 use super::error::Error;
 use super::evidence::{self, assumed_work};
@@ -35,6 +36,7 @@ use crate::import::selection::{Request, Selection};
 pub(super) struct Proposal {
     pub(super) groups: Vec<Group>,
     pub(super) not_modelled: Vec<Remark>,
+    pub(super) doubts: Vec<Doubt>,
     pub(super) notes: Vec<Remark>,
 }
 
@@ -96,7 +98,8 @@ impl Proposal {
         if has_lock && differences.is_empty() && moved.is_none() {
             return Ok(Proposal {
                 groups: Vec::new(),
-                not_modelled: Vec::from_iter(unread),
+                not_modelled: unread,
+                doubts: Vec::new(),
                 notes,
             });
         }
@@ -104,7 +107,7 @@ impl Proposal {
         edits.extend(edits::of_stack(model, old_stack, stack));
         edits.retain(|edit| !has_lock || has_cause(edit, &differences));
         if has_lock {
-            notes.extend(drop_rereadings([&old, &new], &mut edits));
+            notes.extend(drop_rereadings([&old, &new], &differences, &mut edits));
         }
         let changed = edits::apply(model, &edits)?;
         for edit in &mut edits {
@@ -127,7 +130,14 @@ impl Proposal {
         {
             *place = origins.of(place);
         }
-        Ok(Proposal { groups: groups(edits), not_modelled, notes })
+
+        let groups = groups(edits);
+        let mut doubts = doubts(&new, &differences, &groups);
+        for place in doubts.iter_mut().filter_map(|doubt| doubt.remark.place.as_mut()) {
+            *place = origins.of(place);
+        }
+        not_modelled.splice(..0, doubts.iter().map(|doubt| doubt.remark.clone()));
+        Ok(Proposal { groups, not_modelled, doubts, notes })
     }
 }
 
@@ -196,7 +206,7 @@ fn shares_names_by_chance(old: &Lock, new: &Lock, foreign_services: usize) -> bo
         && are_most_objects_new
 }
 
-fn parse_stack(text: &str) -> Result<Configuration, Error> {
+pub(super) fn parse_stack(text: &str) -> Result<Configuration, Error> {
     let text = stack_text_at(Path::new("the settings"), text.to_owned());
     Ok(read_stack_text(text)?.configuration().clone())
 }

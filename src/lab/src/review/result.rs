@@ -49,7 +49,7 @@ pub enum Verdict {
     Unchanged,
     /// All changes acted, and none did significant harm.
     NoHarmFound,
-    /// No harm was found, but some change could not be judged.
+    /// Some change could not be judged. No harm was found, or only such as an unread line could prevent.
     NotJudged,
     /// A change does significant harm.
     Harm,

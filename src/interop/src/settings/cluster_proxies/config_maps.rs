@@ -164,7 +164,7 @@ impl Proxy<'_> {
                 *count = most.min(*count);
             }
             match &*setting.key {
-                "retry.non_idempotent" => repeats_all = true,
+                "retry.non_idempotent" => repeats_all |= operation.is_none(),
                 "timeout" | "deadline" | "connect_timeout" => found.settings.push(own),
                 key if key.starts_with("retry") => found.settings.push(own),
                 key => left.extend(setting.place.is_some().then_some(key)),

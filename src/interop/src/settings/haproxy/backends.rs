@@ -8,12 +8,15 @@ use std::rc::Rc;
 use hms_machine::Duration;
 use hms_machine::protocol::Wire;
 
-use super::exemptions::{Exemptions, any};
+use super::exemptions::Exemptions;
+use super::retries::WAIT_FOR_BODY;
 use super::syntax::{Line, Section, parse_time};
 use crate::error::BadInput;
 use crate::note::NoteKind;
+use crate::settings::paths::any;
 use crate::settings::recorder::note;
 use crate::settings::{REPLICAS_MAX, SystemSettings};
+use crate::source::Place;
 
 /// The parameters of a stack file, and the word of `retry-on` that switches each on.
 pub(super) const CONDITIONS: [(&str, &str); 5] = [
@@ -187,6 +190,12 @@ impl Backend<'_> {
         any(agreed.into_iter().chain([self.exemptions.exempts(wire)]))
     }
 
+    /// The lines that decide which requests are exempt, and nothing else.
+    pub(super) fn lines_of_exemptions(&self) -> Vec<Place> {
+        let sections = [&self.exemptions].into_iter().chain(&self.frontends);
+        sections.flat_map(|section| section.lines()).map(Line::place).collect()
+    }
+
     pub(super) fn first_exemption(&self) -> Option<&Line<'_>> {
         let mut sections = [&self.exemptions].into_iter().chain(&self.frontends);
         sections.find_map(|section| section.rules.first().copied())
@@ -293,6 +302,14 @@ fn read_line<'a>(
     backend: &mut Backend<'a>,
     found: &mut SystemSettings,
 ) -> Result<(), BadInput> {
+    let is_remedy = matches!(
+        (line.word(0), line.word(1)),
+        ("use_backend" | "use-server", _) | ("http-request", "set-timeout" | "cache-use")
+    );
+    if is_remedy {
+        found.coverage.unread_remedies.insert(line.place());
+    }
+
     let options = &mut backend.options;
     match (line.word(0), line.word(1)) {
         ("mode", mode) => {
@@ -333,6 +350,11 @@ fn read_line<'a>(
         }
         // These are read with their section.
         ("acl" | "use_backend", _) | ("http-request", "disable-l7-retry") => return Ok(()),
+        // The model takes every body to be there for a retry.
+        ("http-request", _) if line.source.text[line.span()].starts_with(WAIT_FOR_BODY) => {
+            found.coverage.followed.insert(line.place());
+            return Ok(());
+        }
         (first, second) => {
             options.is_sticky |= matches!(first, "cookie" | "stick");
             let is_meant =

@@ -3,21 +3,21 @@
 //! Only method and path of an operation are known, so a condition may be undecided: `None`.
 //! Source: the configuration manual of HAProxy 2.6, sections 7.1, 7.2 and 7.4.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::protocol::{Protocol, Wire};
 
 use super::syntax::{Line, Section};
 use crate::route::is_parameter;
-
-/// The regular expression for any segment of a path.
-const ANY_SEGMENT: &str = "[^/]+";
+use crate::settings::paths::{all, any, compare, expression_of};
 
 /// The rules of one section, and the ACLs that they can name.
 #[derive(Debug, Default)]
 pub(super) struct Exemptions<'a> {
     pub(super) rules: Vec<&'a Line<'a>>,
     pub(super) acls: BTreeMap<&'a str, Vec<&'a Line<'a>>>,
+    /// The words of all other lines, which may name an ACL for another purpose.
+    other_words: BTreeSet<&'a str>,
     /// Whether a server may see another path than these rules do.
     pub(super) rewrites_paths: bool,
 }
@@ -26,6 +26,11 @@ impl<'a> Exemptions<'a> {
     pub(super) fn of(section: &'a Section<'a>) -> Self {
         let mut found = Exemptions::default();
         for line in &section.lines {
+            if line.word(0) != "acl"
+                && !matches!(line.word(1), "disable-l7-retry" | "wait-for-body")
+            {
+                found.other_words.extend(names_in(line));
+            }
             match (line.word(0), line.word(1)) {
                 ("acl", name) => found.acls.entry(name).or_default().push(line),
                 ("http-request", "disable-l7-retry") => found.rules.push(line),
@@ -39,6 +44,14 @@ impl<'a> Exemptions<'a> {
             }
         }
         found
+    }
+
+    /// The rules, and the ACLs that only they name.
+    pub(super) fn lines(&self) -> impl Iterator<Item = &'a Line<'a>> {
+        let named: BTreeSet<&str> = self.rules.iter().flat_map(|rule| names_in(rule)).collect();
+        let own = (self.acls.iter())
+            .filter(move |(name, _)| named.contains(*name) && !self.other_words.contains(*name));
+        own.flat_map(|(_, lines)| lines).chain(&self.rules).copied()
     }
 
     /// Whether a rule applies to these requests.
@@ -61,21 +74,8 @@ pub(super) fn method_of(wire: &Wire) -> Option<&str> {
     if wire.protocol == Some(Protocol::Grpc) { Some("POST") } else { wire.method.as_deref() }
 }
 
-/// Whether one of them holds.
-pub(super) fn any(values: impl IntoIterator<Item = Option<bool>>) -> Option<bool> {
-    let mut result = Some(false);
-    for value in values {
-        match value {
-            Some(true) => return value,
-            Some(false) => {}
-            None => result = None,
-        }
-    }
-    result
-}
-
-fn all(values: impl IntoIterator<Item = Option<bool>>) -> Option<bool> {
-    any(values.into_iter().map(|value| value.map(|holds| !holds))).map(|fails| !fails)
+fn names_in<'a>(line: &'a Line<'a>) -> impl Iterator<Item = &'a str> {
+    line.words.iter().skip(1).map(|word| word.text.trim_start_matches('!'))
 }
 
 fn words_from<'a>(line: &'a Line<'a>, first: usize) -> Vec<&'a str> {
@@ -160,60 +160,11 @@ impl<'a> Matcher<'a> {
     }
 }
 
-/// Whether a sign stands for itself in a word, and in a regular expression.
-fn is_plain(sign: char) -> bool {
-    sign.is_ascii_alphanumeric() || "/-_~:@,=".contains(sign)
-}
-
-fn compare(sample: &str, comparison: &str, pattern: &str) -> Option<bool> {
-    // In `pattern`, a line break then stands for any segment, since no word can have one.
-    let (pattern, is_prefix) = match comparison {
-        "str" | "beg" if !pattern.contains('$') => (pattern.to_owned(), comparison == "beg"),
-        "reg" => {
-            let rest = pattern.strip_prefix('^')?;
-            let body = rest.strip_suffix('$').unwrap_or(rest).replace(ANY_SEGMENT, "\n");
-            let is_understood =
-                |segment: &str| segment == "\n" || segment.replace("\\.", "").chars().all(is_plain);
-            if !body.split('/').all(is_understood) {
-                return None;
-            }
-            (body.replace("\\.", "."), !rest.ends_with('$'))
-        }
-        _ => return None,
-    };
-    let wanted = Vec::from_iter(pattern.split('/'));
-    let segments = Vec::from_iter(sample.split('/'));
-    let fits = segments.len() == wanted.len() || (is_prefix && segments.len() > wanted.len());
-    let fits = if sample.contains('*') && !(fits && is_prefix) { None } else { Some(fits) };
-    let matches = segments.iter().zip(&wanted).enumerate().map(|(index, (segment, part))| {
-        let is_open = is_prefix && index + 1 == wanted.len();
-        match *part {
-            "\n" => Some(!segment.is_empty()),
-            "" if is_open => Some(true),
-            _ if is_parameter(segment) => None,
-            _ if is_open => Some(segment.starts_with(part)),
-            _ => Some(segment == part),
-        }
-    });
-    all(matches.chain([fits]))
-}
-
 /// The criterion of an ACL for just this path; `None` if it has wildcards or unusual signs.
 pub(super) fn path_criterion(path: &str) -> Option<String> {
-    let mut parts = Vec::new();
-    for segment in path.strip_prefix('/')?.split('/') {
-        let is_whole = segment.starts_with(':')
-            || (segment.starts_with(['{', '<']) && segment.ends_with(['}', '>']));
-        if is_whole && !segment.contains('*') {
-            parts.push(ANY_SEGMENT.to_owned());
-        } else if segment.chars().all(|sign| is_plain(sign) || sign == '.') {
-            parts.push(segment.replace('.', "\\."));
-        } else {
-            return None;
-        }
-    }
+    let expression = expression_of(path)?;
     if path.split('/').any(is_parameter) {
-        Some(format!("path_reg '^/{}$'", parts.join("/")))
+        Some(format!("path_reg '{expression}'"))
     } else {
         Some(format!("path {path}"))
     }

@@ -12,7 +12,7 @@ use super::syntax::Line;
 use super::{DEFAULT_INTER, limited, or, parse_all, read, recognize};
 use crate::error::BadInput;
 use crate::settings::directives::{Edits, indentation, time_text};
-use crate::settings::proxy::Proxy;
+use crate::settings::proxy::{Proxy, is_resend};
 use crate::settings::targets::Target;
 use crate::settings::{Export, Request, System, SystemSettings, Value};
 use crate::source::Source;
@@ -20,7 +20,8 @@ use crate::source::Source;
 pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
     let proxy = Proxy {
         system: System::Haproxy,
-        exempts_operations: true,
+        is_of_route: is_resend,
+        is_of_backend: |key| !is_resend(key),
         name: "HAProxy",
         backend_word: "backend",
         recognize,

@@ -32,9 +32,10 @@ use self::syntax::Section;
 use super::directives::{code_lines, declare_backend};
 use super::proxy::{RESENDS, add_system, is_resend, note_statuses};
 use super::recorder::{FOR_EVER, HOUR, Operations, Recorder, drop_inert, note, protocol_of};
-use super::{DeclaredService, KnownOperation, Scope, System, SystemSettings};
+use super::{DeclaredService, KnownOperation, Scope, System, SystemSettings, UndecidedRule, paths};
 use crate::error::BadInput;
 use crate::note::{Note, NoteKind};
+use crate::route;
 use crate::source::{Place, Source};
 
 /// The time between two health checks, unless `inter` states it.
@@ -106,6 +107,9 @@ fn read_backend(backend: &Backend<'_>, operations: &Operations, found: &mut Syst
     let (active, spare): (Vec<&Server>, Vec<&Server>) = (backend.servers.iter())
         .partition(|server| !server.options.is_backup && !server.options.is_disabled);
     for server in spare {
+        if !server.options.is_disabled {
+            found.coverage.unread_remedies.insert(server.line.place());
+        }
         let text = format!("a backup or disabled server of `{name}`");
         note(found, NoteKind::Ignored, server.line.place(), text);
     }
@@ -131,6 +135,11 @@ fn read_backend(backend: &Backend<'_>, operations: &Operations, found: &mut Syst
     let text = format!("HAProxy's backend `{name}` with {replicas} servers");
     note(found, NoteKind::Read, header, text);
     note_differences(backend, &active, found);
+    if let Some((timeout, line)) = backend.options.timeout_check
+        && timeout == or(servers.inter, DEFAULT_INTER)
+    {
+        found.coverage.followed.insert(line.place());
+    }
     let mut recorder = Recorder { found, scope: Scope::calls_to(name) };
     record_calls(&backend.options, &mut recorder);
     record_servers(&backend.options, &servers, &mut recorder);
@@ -176,7 +185,7 @@ fn record_conditions(backend: &Backend<'_>, known: &[KnownOperation], recorder: 
     let mut is_undecided = known.is_empty() && in_general.is_none();
     let mut resends_bodies = known.is_empty();
     for operation in known {
-        let is_exempt = backend.exempts(&operation.wire);
+        let is_exempt = exempts(backend, &operation.wire, known);
         is_undecided |= is_exempt.is_none();
         if is_exempt == Some(true) {
             let operation = Some(operation.name.clone());
@@ -192,7 +201,13 @@ fn record_conditions(backend: &Backend<'_>, known: &[KnownOperation], recorder: 
             "`http-request disable-l7-retry`, for the requests to `{name}` of which no traced \
              method or path shows that it applies"
         );
-        note(recorder.found, NoteKind::Ignored, place, text);
+        note(recorder.found, NoteKind::Ignored, place.clone(), text);
+        if let Some(KnownOperation { service, .. }) = known.first() {
+            let rule = UndecidedRule { place, service: service.clone(), keys: RESENDS.to_vec() };
+            recorder.found.coverage.undecided.push(rule);
+        }
+    } else if !known.is_empty() {
+        recorder.found.coverage.followed.extend(backend.lines_of_exemptions());
     }
     let Some(place) = stated else { return };
     note_statuses(recorder.found, name, words, place.clone());
@@ -203,6 +218,17 @@ fn record_conditions(backend: &Backend<'_>, known: &[KnownOperation], recorder: 
         );
         note(recorder.found, NoteKind::Assumed, place, text);
     }
+}
+
+/// Whether a rule exempts an operation. A rule for `/books/new` leaves `/books/{id}` undecided,
+/// unless the traces show that those requests are an operation of their own.
+fn exempts(backend: &Backend<'_>, wire: &Wire, known: &[KnownOperation]) -> Option<bool> {
+    backend.exempts(wire).or_else(|| {
+        let path = wire.path.as_deref()?;
+        let mut others = known.iter().filter_map(|other| other.wire.path.as_deref());
+        others.find(|other| *other != path && route::takes(path, other))?;
+        backend.exempts(&Wire { path: Some(paths::typical(path)), ..wire.clone() })
+    })
 }
 
 /// Says where the model of a backend differs from its configuration.

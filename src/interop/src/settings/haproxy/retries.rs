@@ -16,7 +16,7 @@ use crate::settings::{Call, Export, Request, Value};
 
 /// HAProxy keeps a request for a retry only if it is whole when it is first sent. The time is
 /// generous, since a client that takes longer gets a 408.
-const WAIT_FOR_BODY: &str = "http-request wait-for-body time 60s";
+pub(super) const WAIT_FOR_BODY: &str = "http-request wait-for-body time 60s";
 
 /// What to write into a backend.
 pub(super) struct Plan {

@@ -3,11 +3,17 @@
 //!
 //! The defaults are those of nginx 1.22, as in the built-in stack `nginx`.
 //!
-//! One location stands for all calls to an upstream, and all servers have the limits of the first.
+//! An operation has the settings of the location that takes its path, or else of the shortest one.
+//! All servers have the limits of the first.
 //! There is one worker process. Hashing balancers choose at random. Ignored: weights, backup
 //! servers, and included files that are not imported. Blocks and includes nest 32 deep at most.
 
+mod calls;
 mod export;
+mod export_locations;
+#[cfg(test)]
+mod location_tests;
+mod locations;
 mod routes;
 mod services;
 mod syntax;
@@ -19,13 +25,14 @@ use hms_machine::protocol::Protocol;
 use hms_machine::sort::SharedSort;
 use hms_settings::Part::NginxLocation;
 
+use self::calls::Calls;
 pub(super) use self::export::export;
-use self::routes::{File, MODULES};
+use self::routes::{File, MODULES, Routes};
 pub(super) use self::services::CONDITIONS;
 use self::services::{Service, has_word};
 use self::syntax::Directive;
 use super::directives::{code_lines, declare_backend};
-use super::proxy::{add_system, note_statuses};
+use super::proxy::add_system;
 use super::recorder::{Operations, Recorder, drop_inert, note, protocol_of};
 use super::{DeclaredService, Scope, System, SystemSettings};
 use crate::error::BadInput;
@@ -66,7 +73,7 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
     let operations = Operations::new(found);
     let has_one_worker = routes::has_one_worker(&files);
     for (name, service) in services::group(&routes, found)? {
-        read_service(&name, &service, &operations, found)?;
+        read_service(&name, &routes, &service, &operations, found)?;
         if !has_one_worker {
             note_missing_zone(&name, &service, found);
         }
@@ -86,6 +93,7 @@ fn parse_all<'a>(sources: &[&'a Source]) -> Result<Vec<File<'a>>, BadInput> {
 
 fn read_service(
     name: &str,
+    all: &Routes<'_>,
     service: &Service<'_>,
     operations: &Operations,
     found: &mut SystemSettings,
@@ -93,6 +101,9 @@ fn read_service(
     let (spare, active): (Vec<&Directive>, Vec<&Directive>) = (service.directives("server"))
         .partition(|server| has_word(server, "backup") || has_word(server, "down"));
     for server in spare {
+        if !has_word(server, "down") {
+            found.coverage.unread_remedies.insert(server.place());
+        }
         let text = format!("a server of `{name}` that is a backup or down");
         note(found, NoteKind::Ignored, server.place(), text);
     }
@@ -108,11 +119,14 @@ fn read_service(
         protocol: service.is_grpc().then_some(Protocol::Grpc),
         ..declare_backend(name, &addresses, &found.operations)
     };
-    let protocol = declared.protocol.or(protocol_of(operations.of(&declared)));
+    let known = operations.of(&declared);
+    let protocol = declared.protocol.or(protocol_of(known));
     found.services.push(declared);
     let first_setting = found.settings.len();
+    Calls { name, all, service, known }.record(found);
+    // The model counts as the workers do with a zone.
+    found.coverage.followed.extend(service.directives("zone").map(Directive::place));
     let mut recorder = Recorder { found, scope: Scope::calls_to(name) };
-    record_calls(name, service, &mut recorder);
     if let Some(upstream) = service.upstream {
         let text = format!("nginx's upstream `{name}` with {} servers", active.len());
         note(recorder.found, NoteKind::Read, upstream.block.place(), text);
@@ -139,35 +153,6 @@ fn note_missing_zone(name: &str, service: &Service<'_>, found: &mut SystemSettin
 /// The attempts of `proxy_next_upstream_tries`. 0 sets no limit, and a stack can state nine.
 pub(super) fn attempts(tries: u32) -> u32 {
     if tries == 0 { 9 } else { tries }
-}
-
-fn record_calls(name: &str, service: &Service<'_>, recorder: &mut Recorder<'_>) {
-    let Some((route, policy)) = service.routes.first() else { return };
-    let text = format!("the timeouts and retries of this location, for all calls to `{name}`");
-    note(recorder.found, NoteKind::Read, route.location.place(), text);
-    for (other, _) in service.routes.iter().filter(|(_, other)| other != policy) {
-        let text = format!("the other timeouts or retries with which this location calls `{name}`");
-        note(recorder.found, NoteKind::Ignored, other.location.place(), text);
-    }
-    let [read, connect, list, tries] = route.settings.map(|stated| stated.map(Directive::place));
-    recorder.time("timeout", policy.read_timeout, read);
-    recorder.time("connect_timeout", policy.connect_timeout, connect);
-    recorder.count("retry.attempts", attempts(policy.tries), tries);
-    for ((key, _), on) in CONDITIONS.iter().zip(policy.conditions) {
-        recorder.switch(key, on, list.clone());
-    }
-    if policy.non_idempotent {
-        recorder.switch("retry.non_idempotent", true, list.clone());
-    }
-    if let Some(place) = list {
-        let words = services::conditions(route).into_iter();
-        note_statuses(
-            recorder.found,
-            name,
-            words.filter_map(|word| word.strip_prefix("http_")),
-            place,
-        );
-    }
 }
 
 fn record_method(service: &Service<'_>, recorder: &mut Recorder<'_>) {

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use hms_machine::sort::SharedSort;
 use hms_settings::Part::NginxLocation;
 
+use super::locations::Pattern;
 use super::syntax::{DEPTH_MAX, Directive};
 use crate::error::BadInput;
 use crate::note::NoteKind;
@@ -54,6 +55,8 @@ type Inherited<'a> = [[Option<&'a Directive<'a>>; MODELLED.len()]; MODULES.len()
 #[derive(Debug)]
 pub(super) struct Route<'a> {
     pub(super) location: &'a Directive<'a>,
+    /// The position of the location in [`Routes::blocks`].
+    pub(super) block: usize,
     /// Its `proxy_pass` or the like.
     pub(super) pass: &'a Directive<'a>,
     /// One of [`MODULES`].
@@ -74,11 +77,23 @@ pub(super) struct Upstream<'a> {
     pub(super) directives: Vec<&'a Directive<'a>>,
 }
 
+/// A file, a server, a location or another block that passes directives on.
+#[derive(Debug)]
+pub(super) struct Block<'a> {
+    /// Its directives, with those of included files.
+    pub(super) directives: Vec<&'a Directive<'a>>,
+    /// For a location, the position of the block in which it stands.
+    pub(super) parent: Option<usize>,
+    /// The locations that stand directly in it, with their positions.
+    pub(super) locations: Vec<(usize, Pattern<'a>)>,
+}
+
 /// What the files say together.
 #[derive(Debug, Default)]
 pub(super) struct Routes<'a> {
     pub(super) upstreams: Vec<Upstream<'a>>,
     pub(super) routes: Vec<Route<'a>>,
+    pub(super) blocks: Vec<Block<'a>>,
 }
 
 /// A file and its directives.
@@ -160,9 +175,22 @@ impl<'a> Walker<'a, '_> {
             directive.word(0) == "proxy_set_header"
                 && directive.word(1).eq_ignore_ascii_case("upgrade")
         });
+
+        let position = self.result.blocks.len();
+        let own = Block { directives: directives.clone(), parent: None, locations: Vec::new() };
+        self.result.blocks.push(own);
         for directive in directives {
+            if is_remedy(directive) {
+                self.found.coverage.unread_remedies.insert(directive.place());
+            }
             match (directive.word(0), split_module(directive), owner) {
-                ("http" | "server" | "location" | "if" | "limit_except", ..) => {
+                ("location", ..) => {
+                    let inner = self.result.blocks.len();
+                    self.result.blocks[position].locations.push((inner, Pattern::of(directive)));
+                    self.walk(directive.children(), Some(directive), inherited, depth + 1)?;
+                    self.result.blocks[inner].parent = Some(position);
+                }
+                ("http" | "server" | "if" | "limit_except", ..) => {
                     self.walk(directive.children(), Some(directive), inherited, depth + 1)?;
                 }
                 ("upstream", ..) => {
@@ -173,6 +201,7 @@ impl<'a> Walker<'a, '_> {
                 (_, Some((module, "pass")), Some(location)) if location.word(0) == "location" => {
                     self.result.routes.push(Route {
                         location,
+                        block: position,
                         pass: directive,
                         module: MODULES[module],
                         settings: inherited[module],
@@ -231,6 +260,7 @@ impl<'a> Walker<'a, '_> {
             if matching.is_empty() && !pattern.ends_with("mime.types") {
                 let text = "an `include` of files that were not given, or that have no settings";
                 self.ignore(directive, text.to_owned());
+                self.found.coverage.unread_remedies.insert(directive.place());
             }
             for index in matching {
                 self.is_included[index] = true;
@@ -243,6 +273,23 @@ impl<'a> Walker<'a, '_> {
     fn ignore(&mut self, directive: &Directive<'_>, text: String) {
         note(self.found, NoteKind::Ignored, directive.place(), text);
     }
+}
+
+/// Whether a directive that the model lacks can replace a failed response, or end its retries.
+fn is_remedy(directive: &Directive<'_>) -> bool {
+    let changes_status = directive.word(0) == "error_page"
+        && directive.word(1).starts_with('5')
+        && directive.words.iter().any(|word| word.text.starts_with('='));
+    changes_status
+        || matches!(
+            split_module(directive),
+            Some((_, "cache" | "cache_use_stale" | "next_upstream_timeout"))
+        )
+}
+
+/// Whether a directive is one of [`MODELLED`].
+pub(super) fn is_setting(directive: &Directive<'_>) -> bool {
+    split_module(directive).is_some_and(|(_, name)| modelled(name).is_some())
 }
 
 /// The position in [`MODELLED`] of a directive without its prefix.

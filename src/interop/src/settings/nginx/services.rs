@@ -54,7 +54,7 @@ pub(super) struct Parameters {
 #[derive(Debug, Default)]
 pub(super) struct Service<'a> {
     pub(super) upstream: Option<&'a Upstream<'a>>,
-    /// The first one stands for the service in the model.
+    /// The first one stands for the calls whose location is not known.
     pub(super) routes: Vec<(&'a Route<'a>, Policy)>,
 }
 

@@ -23,6 +23,8 @@ pub(super) struct Directive<'a> {
     pub(super) words: Vec<Word>,
     /// The byte after its `;` or `{`.
     pub(super) end: usize,
+    /// The byte after its `;` or `}`.
+    pub(super) close: usize,
     pub(super) block: Option<Vec<Directive<'a>>>,
 }
 
@@ -35,6 +37,11 @@ impl<'a> Directive<'a> {
     /// The bytes from its name to its last argument.
     pub(super) fn span(&self) -> Range<usize> {
         self.words[0].span.start..self.words[self.words.len() - 1].span.end
+    }
+
+    /// Whether both have the same name and arguments.
+    pub(super) fn is_like(&self, other: &Directive<'_>) -> bool {
+        self.words.iter().map(|word| &word.text).eq(other.words.iter().map(|word| &word.text))
     }
 
     pub(super) fn children(&self) -> &[Directive<'a>] {
@@ -129,7 +136,7 @@ impl<'a> Parser<'a> {
                         _ => Some(self.parse_block(depth + 1)?),
                     };
                     let words = std::mem::take(&mut words);
-                    directives.push(Directive { source, line, words, end, block });
+                    directives.push(Directive { source, line, words, end, close: self.at, block });
                 }
                 Some(_) => {
                     if words.is_empty() {

@@ -31,7 +31,7 @@ server {
 }
 "#;
 
-const MAIN: &str = "pid nginx.pid;
+pub(super) const MAIN: &str = "pid nginx.pid;
 events {}
 http {
     access_log off;

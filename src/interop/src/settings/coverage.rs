@@ -1,0 +1,27 @@
+//! How far the model follows the lines of a proxy's file that state none of its settings.
+
+use std::collections::BTreeSet;
+
+use crate::source::Place;
+
+/// What a review must know of such lines.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Coverage {
+    /// The lines that the model follows, such as those that select the requests of a setting.
+    pub followed: BTreeSet<Place>,
+    /// The lines that the model lacks, although they can save a request that would fail.
+    pub unread_remedies: BTreeSet<Place>,
+    /// The rules of which the model cannot tell which requests they take.
+    pub undecided: Vec<UndecidedRule>,
+}
+
+/// A rule that may give some calls other values than the model does.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UndecidedRule {
+    /// Its line.
+    pub place: Place,
+    /// The called service, by its name in the model.
+    pub service: String,
+    /// The keys of these values.
+    pub keys: Vec<&'static str>,
+}

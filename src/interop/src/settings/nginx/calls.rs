@@ -1,0 +1,170 @@
+//! Gives each operation the timeouts and retries of its location.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::attempts;
+use super::locations::Passage;
+use super::routes::{Route, Routes, is_setting};
+use super::services::{self, CONDITIONS, Policy, Service};
+use super::syntax::Directive;
+use crate::note::NoteKind;
+use crate::settings::proxy::note_statuses;
+use crate::settings::recorder::{Recorder, note};
+use crate::settings::{Coverage, KnownOperation, Scope, SystemSettings, UndecidedRule, Value};
+use crate::source::Place;
+
+/// A key, its value, and the line that states it.
+type Stated = (&'static str, Value, Option<Place>);
+
+/// The calls to one upstream.
+pub(super) struct Calls<'a> {
+    pub(super) name: &'a str,
+    pub(super) all: &'a Routes<'a>,
+    pub(super) service: &'a Service<'a>,
+    pub(super) known: &'a [KnownOperation],
+}
+
+impl Calls<'_> {
+    /// Records the first location for all calls, and for each operation what differs from that.
+    pub(super) fn record(&self, found: &mut SystemSettings) {
+        let Some(first) = self.service.routes.first() else { return };
+        let mut recorder = Recorder { found, scope: Scope::calls_to(self.name) };
+        for (key, value, place) in values(first) {
+            if key != "retry.non_idempotent" || value == Value::Switch(true) {
+                recorder.push(key, value, place);
+            }
+        }
+
+        let mut passages = Vec::new();
+        for operation in self.known {
+            let passage = Passage::of(self.all, self.service, operation.wire.path.as_deref());
+            recorder.scope = Scope::Calls {
+                from: None,
+                to: Some(self.name.to_owned()),
+                operation: Some(operation.name.clone()),
+            };
+            for (key, value, place) in self.differences(passage.modelled(), 0) {
+                recorder.push(key, value, place);
+            }
+            passages.push(passage);
+        }
+
+        for position in 0..self.service.routes.len() {
+            self.describe(position, &passages, found);
+        }
+        self.list_undecided(&passages, &mut found.coverage);
+    }
+
+    /// The values of one location that another does not have.
+    fn differences(&self, position: usize, other: usize) -> impl Iterator<Item = Stated> {
+        let [own, other] = [position, other].map(|at| values(&self.service.routes[at]));
+        own.into_iter().zip(other).filter(|(own, other)| own.1 != other.1).map(|(own, _)| own)
+    }
+
+    /// Says whether the model follows a location.
+    fn describe(&self, position: usize, passages: &[Passage], found: &mut SystemSettings) {
+        let Calls { name, all, service, known } = *self;
+        let (route, policy) = &service.routes[position];
+        let is_like = |other: usize| service.routes[other].1 == *policy;
+        let paths: Vec<&str> = (known.iter().zip(passages))
+            .filter(|(_, passage)| passage.taken.contains(&position) && is_like(passage.modelled()))
+            .filter_map(|(operation, _)| operation.wire.path.as_deref())
+            .collect();
+
+        if paths.is_empty() && !is_like(0) {
+            let text = format!(
+                "the other timeouts or retries with which this location calls `{name}`: no traced \
+                 path shows which requests get them"
+            );
+            note(found, NoteKind::Ignored, route.location.place(), text);
+            let may_be_taken = known.iter().any(|operation| {
+                operation.wire.path.as_ref().and_then(|path| all.leads_to(route, path))
+                    != Some(false)
+            });
+            if may_be_taken {
+                let lines = local_settings(route).chain([route.location]);
+                found.coverage.unread_remedies.extend(lines.map(Directive::place));
+            }
+            return;
+        }
+
+        self.list_followed(route, &paths, &mut found.coverage);
+        if position == 0 || !is_like(0) {
+            let text = format!("the timeouts and retries with which this location calls `{name}`");
+            note(found, NoteKind::Read, route.location.place(), text);
+            if let [_, _, Some(list), _] = route.settings {
+                let words = services::conditions(route).into_iter();
+                note_statuses(
+                    found,
+                    name,
+                    words.filter_map(|word| word.strip_prefix("http_")),
+                    list.place(),
+                );
+            }
+        }
+    }
+
+    /// Lists the settings of a location, and its other lines if they only single out these paths.
+    fn list_followed(&self, route: &Route<'_>, paths: &[&str], coverage: &mut Coverage) {
+        let mut followed: Vec<&Directive> = local_settings(route).collect();
+        let repeated: Option<Vec<_>> = paths
+            .iter()
+            .map(|path| self.all.repeated_directives(self.service, route, path))
+            .collect();
+        if let Some(directives) = repeated.and_then(|mut by_path| by_path.pop()) {
+            followed.extend(directives);
+            followed.push(route.location);
+        }
+
+        // Several directives can share a line.
+        let starts: BTreeSet<usize> = followed.iter().map(|own| own.span().start).collect();
+        let others =
+            route.location.children().iter().filter(|own| !starts.contains(&own.span().start));
+        let shared: BTreeSet<Place> = others.map(Directive::place).collect();
+        let lines = followed.into_iter().map(Directive::place);
+        coverage.followed.extend(lines.filter(|line| !shared.contains(line)));
+    }
+
+    /// Lists the locations that may give a traced path other values than the model does.
+    fn list_undecided(&self, passages: &[Passage], coverage: &mut Coverage) {
+        let mut keys: BTreeMap<usize, BTreeSet<&'static str>> = BTreeMap::new();
+        let operations = self.known.iter().zip(passages);
+        for (_, passage) in operations.filter(|(operation, _)| operation.wire.path.is_some()) {
+            for &position in passage.taken.iter().chain(&passage.undecided) {
+                for (key, ..) in self.differences(position, passage.modelled()) {
+                    keys.entry(position).or_default().insert(key);
+                }
+            }
+        }
+        for (position, keys) in keys {
+            let (route, _) = self.service.routes[position];
+            // A named location gets only what others pass on, and WebSockets are no operations.
+            if !route.upgrades && !route.location.word(1).starts_with('@') {
+                coverage.undecided.push(UndecidedRule {
+                    place: route.location.place(),
+                    service: self.known[0].service.clone(),
+                    keys: keys.into_iter().collect(),
+                });
+            }
+        }
+    }
+}
+
+fn local_settings<'a>(route: &Route<'a>) -> impl Iterator<Item = &'a Directive<'a>> {
+    route.location.children().iter().filter(|directive| is_setting(directive))
+}
+
+/// The values of a location, always for the same keys.
+fn values((route, policy): &(&Route<'_>, Policy)) -> Vec<Stated> {
+    let [read, connect, list, tries] = route.settings.map(|stated| stated.map(Directive::place));
+    let mut values = vec![
+        ("timeout", Value::Duration(policy.read_timeout), read),
+        ("connect_timeout", Value::Duration(policy.connect_timeout), connect),
+        ("retry.attempts", Value::Integer(attempts(policy.tries)), tries),
+    ];
+    for ((key, _), on) in CONDITIONS.into_iter().zip(policy.conditions) {
+        values.push((key, Value::Switch(on), list.clone()));
+    }
+    values.push(("retry.non_idempotent", Value::Switch(policy.non_idempotent), list));
+    values
+}

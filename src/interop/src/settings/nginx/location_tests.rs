@@ -1,0 +1,200 @@
+//! Which location an operation takes, and the locations that an export adds.
+
+use crate::settings::harness::*;
+use crate::settings::{Call, Export, System};
+use crate::source::Source;
+
+const PASS: &str = "proxy_pass http://api;";
+
+/// Locations beside `/`, in which `RETRY` passes with retries and `PASS` without. Then a path that
+/// is retried, and one that is not.
+const CHOICES: [(&str, [&str; 2]); 8] = [
+    ("location /a/ { RETRY } location /a/b/ { PASS }", ["/a/{id}", "/a/b/c"]),
+    ("location =/a { RETRY } location ~ ^/a { PASS }", ["/a", "/ab"]),
+    ("location /a/b { PASS } location ~ ^/(a|b)/ { RETRY }", ["/a/b", "/c/a/"]),
+    (r"location ^~ /a/ { PASS } location ~* \.(js|CSS)$ { RETRY }", ["/b/c.css", "/a/c.css"]),
+    ("location ~ /b { PASS } location ~ /a { RETRY }", ["/c/a", "/a/b"]),
+    ("location ~ /a { PASS } location /a { PASS location ~ b$ { RETRY } }", ["/a/b", "/b"]),
+    ("location /a { RETRY location /a/b { PASS } }", ["/a/b", "/b"]),
+    ("location ~ ^/a/[^/]+(/b)?$ { RETRY }", ["/a/{id}/b", "/a/{id}/c"]),
+];
+
+fn site(in_root: &str, locations: &str) -> [Source; 1] {
+    let retry = "PASS proxy_next_upstream http_500;";
+    let locations = locations.replace("RETRY", retry).replace("PASS", PASS);
+    let text = format!(
+        "upstream api {{\n  server unix:api.sock max_fails=0;\n  server unix:api.sock max_fails=0;\n}}\n\
+         server {{\n  listen unix:site.sock;\n  location / {{\n    {in_root}\n  }}\n  {locations}\n}}\n"
+    );
+    [source("nginx.conf", &text)]
+}
+
+fn shop() -> Vec<Call> {
+    let names = ["GET /cart", "GET /books/", "GET /books/{id}", "POST /cart", "PUT /name"];
+    let vote = Call { is_write: true, ..request("GET /books/{id}/vote") };
+    names.map(request).into_iter().chain([vote]).collect()
+}
+
+fn export_retries_of_reads(files: &[Source], calls: &[Call]) -> Export {
+    let reads = calls.iter().filter(|call| !call.is_write);
+    let wanted: Vec<_> =
+        reads.flat_map(|read| changes(&read.scope(), &[("retry.errors", ON)])).collect();
+    export(System::Nginx, files, calls, &wanted)
+}
+
+#[test]
+fn an_operation_has_the_settings_of_the_location_that_takes_its_path() {
+    for (locations, paths) in CHOICES {
+        let calls = paths.map(|path| request(&format!("GET {path}")));
+        let found = import_for(&site(PASS, locations), &calls);
+        assert_eq!(switches(&found.settings, &calls, "retry.errors"), [true, false], "{locations}");
+        assert_eq!(found.coverage.undecided, [], "{locations}");
+    }
+}
+
+#[test]
+fn a_traced_path_is_the_one_that_proxy_pass_has_made() {
+    let locations = "location /a/ { proxy_pass http://api/old/; }
+        location /shop/ { proxy_pass http://api/v2/; proxy_next_upstream http_500; }";
+    let calls = ["GET /v2/cart", "GET /old/shop/"].map(request);
+    let found = import_for(&site("return 404;", locations), &calls);
+    assert_eq!(switches(&found.settings, &calls, "retry.errors"), [true, false]);
+}
+
+#[test]
+fn a_location_is_undecided_only_if_it_may_take_a_traced_path() {
+    for (locations, count) in [
+        (r"location ~ ^/books/\d+$ { RETRY }", 1),
+        (r"location ~ ^/films/\d+$ { RETRY }", 0),
+        ("location /v1/ { rewrite ^/v1(.*) $1 break; RETRY }", 1),
+    ] {
+        let found = import_for(&site(PASS, locations), &shop());
+        assert_eq!(found.coverage.undecided.len(), count, "{locations}");
+    }
+}
+
+#[test]
+fn reads_get_locations_of_their_own_only_beside_a_write_that_nginx_would_repeat() {
+    let calls = shop();
+    let one_line = site("return 404;", "location ~ ^/ { PASS }");
+    for files in [&site(PASS, "")[..], &one_line, &[]] {
+        let export = export_retries_of_reads(files, &calls);
+        assert_eq!(export.unsupported, []);
+        let found = import_for(&patched(files, &export), &calls);
+        // The POST shares a location with a read, and nginx spares it for its method.
+        let retried = [true, true, true, true, false, false];
+        assert_eq!(switches(&found.settings, &calls, "retry.errors"), retried);
+    }
+
+    let export = export_retries_of_reads(&site(PASS, ""), &calls[..4]);
+    assert_eq!(export.files[0].after.matches("location").count(), 1);
+}
+
+#[test]
+fn a_second_export_edits_the_locations_of_the_first() {
+    let calls = ["GET /cart", "PUT /name"].map(request);
+    let first = round_trip(System::Nginx, &site(PASS, ""), &calls, &[("retry.errors", ON)]);
+    let second = round_trip(System::Nginx, &first, &calls, &[("retry.timeouts", OFF)]);
+    assert_eq!(second[0].text, first[0].text.replace("error timeout", "error"));
+}
+
+#[test]
+fn no_location_is_added_that_would_repeat_a_write_or_handle_a_request_differently() {
+    for (in_root, locations, read, reason) in [
+        (PASS, "", "GET /a/name", "same path"),
+        (PASS, "", "GET /b; return 200", "no plain `path`"),
+        (PASS, "", "GET /b;}", "no plain `path`"),
+        (PASS, r"location ~ /\. { deny all; }", "GET /b/{id}", "another location"),
+        ("if ($http_bot) { return 403; } proxy_pass http://api;", "", "GET /b", "not inherited"),
+        ("proxy_pass http://api/a/;", "", "GET /a/b", "changes the path"),
+    ] {
+        let export =
+            export_retries_of_reads(&site(in_root, locations), &[read, "PUT /a/name"].map(request));
+        assert!(export.files.is_empty() && export.applied.is_empty(), "{export:?}");
+        assert!(export.unsupported[0].reason.contains(reason), "{export:?}");
+    }
+}
+
+#[cfg(unix)]
+mod real {
+    use std::fs;
+    use std::io::{Read as _, Write as _};
+    use std::os::unix::net::UnixStream;
+    use std::process::{Child, Command};
+    use std::time::Duration;
+
+    use super::super::tests::MAIN;
+    use super::*;
+
+    /// An upstream that fails every request, and logs its header `Tenant`.
+    const UPSTREAM: &str = "log_format seen $http_tenant;
+        server { listen unix:api.sock; access_log seen.log seen; return 500; }";
+
+    struct Nginx {
+        process: Child,
+        folder: tempfile::TempDir,
+    }
+
+    impl Nginx {
+        fn start(site: &Source) -> Nginx {
+            let folder = tempfile::tempdir().unwrap();
+            fs::write(folder.path().join("nginx.conf"), format!("{}{UPSTREAM}", site.text))
+                .unwrap();
+            fs::write(
+                folder.path().join("main.conf"),
+                format!("daemon off; master_process off; {MAIN}"),
+            )
+            .unwrap();
+            let arguments = ["-e", "stderr", "-p", ".", "-c", "main.conf"];
+            let process =
+                Command::new("nginx").args(arguments).current_dir(&folder).spawn().unwrap();
+            let mut nginx = Nginx { process, folder };
+            while !nginx.folder.path().join("nginx.pid").exists() {
+                assert!(nginx.process.try_wait().unwrap().is_none(), "{}", site.text);
+                std::thread::sleep(Duration::from_millis(10));
+            }
+            nginx
+        }
+
+        /// Sends a request, and returns a line for each time that the upstream got it.
+        fn attempts(&self, request: &str) -> Vec<String> {
+            let log = self.folder.path().join("seen.log");
+            fs::write(&log, "").unwrap();
+            let mut stream = UnixStream::connect(self.folder.path().join("site.sock")).unwrap();
+            write!(stream, "{} HTTP/1.0\r\n\r\n", request.replace("{id}", "7")).unwrap();
+            stream.read_to_end(&mut Vec::new()).unwrap();
+            fs::read_to_string(log).unwrap().lines().map(str::to_owned).collect()
+        }
+    }
+
+    impl Drop for Nginx {
+        fn drop(&mut self) {
+            let _ = self.process.kill();
+            let _ = self.process.wait();
+        }
+    }
+
+    #[test]
+    #[ignore = "needs nginx"]
+    fn nginx_chooses_the_locations_that_the_import_does() {
+        for (locations, paths) in CHOICES {
+            let nginx = Nginx::start(&site(PASS, locations)[0]);
+            let attempts = paths.map(|path| nginx.attempts(&format!("GET {path}")).len());
+            assert_eq!(attempts, [2, 1], "{locations}");
+        }
+    }
+
+    #[test]
+    #[ignore = "needs nginx"]
+    fn nginx_loads_exported_locations_and_repeats_the_reads_but_no_write() {
+        let files = site(&format!("proxy_set_header Tenant blue; {PASS}"), "");
+        let nginx = Nginx::start(&patched(&files, &export_retries_of_reads(&files, &shop()))[0]);
+        for call in shop() {
+            let expected = vec!["blue"; if call.is_write { 1 } else { 2 }];
+            assert_eq!(nginx.attempts(call.operation.as_ref().unwrap()), expected, "{call:?}");
+        }
+        for untraced in ["GET /books", "GET /cart/empty"] {
+            assert_eq!(nginx.attempts(untraced), ["blue"], "{untraced}");
+        }
+    }
+}
