@@ -17,7 +17,10 @@ use hms_stack::Configuration;
 use hms_study::outcomes::Touch;
 use hms_trial::settings::{Overrides, Scope, effective};
 
-use super::differences::{differences, has_cause, locate, moved, not_modelled, unread};
+use super::differences::{
+    differences, drop_rereadings, has_cause, locate, moved, not_modelled, unread,
+};
+use super::doubts::{Doubt, doubts};
 use super::edits::{self, Edit};
 use super::error::Error;
 use super::evidence::{self, assumed_work};
@@ -33,6 +36,7 @@ use crate::import::selection::{Request, Selection};
 pub(super) struct Proposal {
     pub(super) groups: Vec<Group>,
     pub(super) not_modelled: Vec<Remark>,
+    pub(super) doubts: Vec<Doubt>,
     pub(super) notes: Vec<Remark>,
 }
 
@@ -78,7 +82,7 @@ impl Proposal {
         let mut old = lock.unwrap_or_default();
         routes::renumber(&mut old);
         let (new, origins) = read_files(model, file, paths, &old, stop)?;
-        let notes = if has_lock { evidence::notes_on(&new) } else { Vec::new() };
+        let mut notes = if has_lock { evidence::notes_on(&new) } else { Vec::new() };
         let stack = parse_stack(&new.stack)?;
         let old_stack = if has_lock {
             let old_stack = parse_stack(&old.stack)?;
@@ -94,13 +98,17 @@ impl Proposal {
         if has_lock && differences.is_empty() && moved.is_none() {
             return Ok(Proposal {
                 groups: Vec::new(),
-                not_modelled: Vec::from_iter(unread),
+                not_modelled: unread,
+                doubts: Vec::new(),
                 notes,
             });
         }
         let mut edits = edits::of_scenario(model, &old, &new);
         edits.extend(edits::of_stack(model, old_stack, stack));
         edits.retain(|edit| !has_lock || has_cause(edit, &differences));
+        if has_lock {
+            notes.extend(drop_rereadings([&old, &new], &differences, &mut edits));
+        }
         let changed = edits::apply(model, &edits)?;
         for edit in &mut edits {
             edit.place = locate(edit, &new, &differences);
@@ -122,7 +130,14 @@ impl Proposal {
         {
             *place = origins.of(place);
         }
-        Ok(Proposal { groups: groups(edits), not_modelled, notes })
+
+        let groups = groups(edits);
+        let mut doubts = doubts(&new, &differences, &groups);
+        for place in doubts.iter_mut().filter_map(|doubt| doubt.remark.place.as_mut()) {
+            *place = origins.of(place);
+        }
+        not_modelled.splice(..0, doubts.iter().map(|doubt| doubt.remark.clone()));
+        Ok(Proposal { groups, not_modelled, doubts, notes })
     }
 }
 
@@ -191,7 +206,7 @@ fn shares_names_by_chance(old: &Lock, new: &Lock, foreign_services: usize) -> bo
         && are_most_objects_new
 }
 
-fn parse_stack(text: &str) -> Result<Configuration, Error> {
+pub(super) fn parse_stack(text: &str) -> Result<Configuration, Error> {
     let text = stack_text_at(Path::new("the settings"), text.to_owned());
     Ok(read_stack_text(text)?.configuration().clone())
 }
