@@ -134,7 +134,7 @@ pub struct Episodes {
     /// The hosts of one or two replicas are drained, as in an upgrade. Only Kubernetes acts on it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drain: Option<f64>,
-    /// A service or dependency refuses all connections.
+    /// All replicas of a service are down, or a dependency refuses all connections.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outage: Option<f64>,
     /// All calls to a service or dependency fail at once.

@@ -390,9 +390,9 @@ impl FaultSpace {
         let (_, strength) = self.strength(fault);
         let delay = Some(("delay", format!("{strength}ms").into()));
         let (kind, parameter) = match site.kind {
-            Kind::Down => ("replica_down", None),
             Kind::HostDown => ("crash", None),
-            Kind::Outage => ("outage", None),
+            Kind::Outage if self.original.scenario().services[site.at].external => ("outage", None),
+Kind::Down | Kind::Outage => ("replica_down", None),
             Kind::FailFast | Kind::BrokenService | Kind::BrokenRoute => ("errors", None),
             Kind::Errors | Kind::Gray => ("gray", Some(("errors", strength.into()))),
             Kind::FlakyRoute => ("errors", Some(("share", strength.into()))),

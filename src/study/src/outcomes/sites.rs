@@ -1,5 +1,6 @@
 //! Chooses the faults that a change meets: each cell of the grid that it can reach, however rare.
 
+use hms_machine::Duration;
 use hms_machine::sort::SharedSort;
 use hms_scenario::model::EpisodeKind;
 use hms_scenario::model::grid::{Length, Part};
@@ -31,6 +32,8 @@ pub(super) const SERVICE_STALL: Fault = Fault::Episode(EpisodeKind::ServiceStall
 /// one case says much. Only some routes may do harm when they break, so these get more.
 const CASES_ADDED: usize = 2;
 const CASES_BROKEN_ROUTE: usize = 4;
+/// The length of a rare fault whose run is made longer: about the mean of a usual episode.
+const RARE_LENGTH: Duration = Duration::from_secs(15);
 /// The faults of a workload without requests. Each passes by itself, so a restart gains nothing.
 const IDLE_KINDS: [EpisodeKind; 3] =
     [EpisodeKind::Stall, EpisodeKind::SlowStart, EpisodeKind::SlowCheck];
@@ -130,7 +133,7 @@ impl<'g, 'a> Chooser<'g, 'a> {
                 continue;
             }
             if !kind.has_service() {
-                self.add(Site::new(Fault::Episode(kind), None, self.grid.screening));
+                self.add_rare(kind, None);
             }
             // The settings of releases and evictions act under no fault of a service.
             if self.touches.iter().all(|touch| touch.key.starts_with("deployment.")) {
@@ -139,10 +142,21 @@ impl<'g, 'a> Chooser<'g, 'a> {
             for service in episodes.targets(kind) {
                 let name = self.grid.model.scenario().services[service.index()].name.clone();
                 if self.is_felt(&name, kind) {
-                    self.add(Site::new(Fault::Episode(kind), Some(name), self.grid.screening));
+                    self.add_rare(kind, Some(name));
                 }
             }
         }
+    }
+
+    fn add_rare(&mut self, kind: EpisodeKind, service: Option<String>) {
+        let is_own = service.as_ref().is_none_or(|name| !self.is_dependency(name));
+        let mut site = Site::new(Fault::Episode(kind), service, self.grid.screening);
+
+        // A boot or a start would last into the end of a short run, and look like a collapse.
+        let restarts = is_own && matches!(kind, EpisodeKind::HostDown | EpisodeKind::Outage);
+        site.is_long = restarts || is_long(self.touches, &site);
+        site.length = site.is_long.then_some(RARE_LENGTH);
+        self.add(site);
     }
 
     /// No error rate shows what a change does to a worker or an operator, but its restarts do.
@@ -159,6 +173,7 @@ impl<'g, 'a> Chooser<'g, 'a> {
                 let name = Some(service.name.clone());
                 let mut site = Site::new(Fault::Episode(kind), name, Size::Whole);
                 site.is_idle = true;
+site.is_long = is_long(self.touches, &site);
                 self.add(site);
             }
         }
@@ -176,7 +191,7 @@ impl<'g, 'a> Chooser<'g, 'a> {
 
             // Faults of most kinds last from once to 2.7 times the shortest.
             let shortest = self.grid.episodes().shortest(kind, self.grid.measured_time(&usual));
-            let typical = shortest.saturating_mul(2);
+            let typical = usual.length.unwrap_or(shortest.saturating_mul(2));
             let passing = reactions.length(kind, service, Length::Passing);
             let lasting = reactions.length(kind, service, Length::Lasting);
             let missing = [
@@ -192,8 +207,7 @@ impl<'g, 'a> Chooser<'g, 'a> {
         }
     }
 
-    fn add(&mut self, mut site: Site) {
-        site.is_long |= is_long(self.touches, &site);
+    fn add(&mut self, site: Site) {
         let is_broken_route = site.fault == Fault::Episode(EpisodeKind::BrokenRoute);
         let cases = if is_broken_route { CASES_BROKEN_ROUTE } else { CASES_ADDED };
         self.choice.first_cases.push((self.grid.add(site), cases));
@@ -248,8 +262,6 @@ fn needs_time(touch: &Touch, fault: Fault) -> bool {
         Fault::Episode(EpisodeKind::Drain) => touch.key.starts_with(Key::Budget.name()),
         // In a short run, a quicker release would replace more pods, and seem worse.
         Fault::Episode(EpisodeKind::Release) => true,
-        // A boot and a start would last into the end of a short run, and look like a collapse.
-        Fault::Episode(EpisodeKind::HostDown) => true,
         Fault::None | Fault::Stated | Fault::Episode(_) => false,
     }
 }

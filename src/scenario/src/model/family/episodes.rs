@@ -227,11 +227,12 @@ impl Episodes {
                 whole(format!("a replica of {name}"), Target::RandomReplica(service))
             }
             Some(Part::Route) => {
-                // A busy route is drawn more often, since its errors do more to the others.
+                // A busy route is drawn far more often, since only its errors come in a row.
                 let routes = &self.routes[service.index()];
-                let mut left = uniform;
+                let weight = |route: &Route| route.share * route.share;
+let mut left = uniform * routes.iter().map(weight).sum::<f64>();
                 let drawn = routes.iter().find(|route| {
-                    left -= route.share;
+                    left -= weight(route);
                     left < 0.0
                 });
                 let route = drawn.unwrap_or(&routes[0]);
@@ -271,11 +272,11 @@ impl Episodes {
         let delay = |by, share| FaultKind::Delay { delay: constant(by), share, operation: None };
 
         match kind {
-            Kind::Down => (FaultKind::ReplicaDown, format!("{victim} is down")),
             Kind::HostDown => (FaultKind::Crash { disk_lost: false }, format!("{victim} is down")),
-            Kind::Outage => {
+            Kind::Outage if service.is_some_and(|id| scenario.services[id.index()].external) => {
                 (FaultKind::Outage { severity: Ratio::ONE }, format!("{victim} is down"))
             }
+            Kind::Down | Kind::Outage => (FaultKind::ReplicaDown, format!("{victim} is down")),
 
             Kind::FailFast | Kind::BrokenService | Kind::BrokenRoute => {
                 let fault = FaultKind::Errors { share: Ratio::ONE, operation: None };

@@ -37,7 +37,7 @@ pub enum EpisodeKind {
     FailFast,
     /// The hosts of one or two replicas are drained.
     Drain,
-    /// A service or dependency refuses all connections.
+    /// All replicas of a service are down, or a dependency refuses all connections.
     Outage,
     /// All calls to a service or dependency fail at once.
     BrokenService,

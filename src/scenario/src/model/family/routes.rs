@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use hms_machine::protocol::operation_of;
+
 use crate::model::Scenario;
 
 /// The operations that callers cannot tell apart: `GET /cart`, `GET /cart#2` and so on.
@@ -24,7 +26,7 @@ impl Scenario {
             let total: f64 = rates.iter().sum();
             let mut routes: BTreeMap<&str, Route> = BTreeMap::new();
             for (position, rate) in rates.into_iter().enumerate().filter(|(_, rate)| *rate > 0.0) {
-                let name = without_number(&service.operations[position].name);
+                let name = operation_of(&service.operations[position].name);
                 let route = routes.entry(name).or_default();
                 name.clone_into(&mut route.name);
                 route.operations.push(position);
@@ -37,12 +39,5 @@ impl Scenario {
             by_service.push(routes.into_values().collect());
         }
         by_service
-    }
-}
-
-fn without_number(operation: &str) -> &str {
-    match operation.rsplit_once('#') {
-        Some((name, number)) if number.parse::<u32>().is_ok() => name,
-        _ => operation,
     }
 }
