@@ -144,8 +144,10 @@ pub(crate) fn until(bench: &mut Bench, what: &str, mut done: impl FnMut(&App) ->
             bench.state().view.messages
         );
         bench.step();
-        // Leaves the cores to the workers.
-        std::thread::sleep((began.elapsed() / 20).min(Duration::from_millis(200)));
+        // An unoptimized frame costs more than most jobs, so leave the cores to the workers.
+        if bench.state().is_busy() {
+            std::thread::sleep((began.elapsed() / 2).min(Duration::from_millis(300)));
+        }
     }
     // What was waited for is drawn as well.
     bench.run_steps(3);
