@@ -1,8 +1,7 @@
-"""Imports a shop of Flask, Django and PostgreSQL, optimizes it, and tries the patch under faults.
+"""Tries the patches of `hms evolve`, or the verdicts of `hms review`, on a real shop under faults.
 
-Exit codes: 0 every patch lowers the errors of the replica faults by a fifth and raises those of no
-fault by more than 3 points, 1 one does not or there is none, 2 a program is missing or has failed.
-README.md describes the method.
+Exit codes: 0 the target is met, 1 it is missed, 2 a program is missing or has failed. README.md
+describes the method and the targets.
 """
 
 import argparse
@@ -14,6 +13,7 @@ import re
 import shutil
 import subprocess
 import sys
+from collections.abc import AsyncIterator
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
@@ -21,6 +21,7 @@ from typing import Any
 from app_plan import FAULTS, LOAD_SECONDS, PAIRS, PATIENCE, TRAFFIC
 from app_report import Comparison, Run
 from app_testbed import SOURCE, Bookshop, Measurement, Postgres, install_packages
+from app_verdicts import Change, Runs, Verdicts
 from report import Advice
 from system import draw_load
 from testbed import CONFIGURATIONS, Case, RunError, move_ports, prepare_process
@@ -84,9 +85,8 @@ def rule_of_thumb(proxy: str, original: str, p99: float) -> str:
 class Study:
     """The steps for one proxy. Each uses what an earlier call has left in the folder."""
 
-    def __init__(self, proxy: str, arguments: argparse.Namespace, postgres: Postgres) -> None:
+    def __init__(self, proxy: str, arguments: argparse.Namespace) -> None:
         self.proxy = proxy
-        self.postgres = postgres
         self.venv: Path = arguments.venv
         self.folder: Path = arguments.out / proxy
         self.evolve_flags = ("--trials", str(arguments.trials)) if arguments.trials else ()
@@ -104,15 +104,17 @@ class Study:
             model = self.folder / f"model-{digest(search)}"
         self.workbench = Workbench(arguments.hms, model, proxy)
 
-    def instance(self, name: str, cleanup: contextlib.AsyncExitStack) -> Bookshop:
-        return Bookshop(self.proxy, self.folder / "logs" / name, self.venv, self.postgres, cleanup)
+    def instance(
+        self, name: str, postgres: Postgres, cleanup: contextlib.AsyncExitStack
+    ) -> Bookshop:
+        return Bookshop(self.proxy, self.folder / "logs" / name, self.venv, postgres, cleanup)
 
-    async def record_traces(self) -> None:
+    async def record_traces(self, postgres: Postgres) -> None:
         folder = self.calm.folder
         if not result_file(self.calm).exists():
             log(f"{self.proxy}: tracing {len(self.calm.load)} calm requests")
             async with contextlib.AsyncExitStack() as cleanup:
-                shop = self.instance("calm", cleanup)
+                shop = self.instance("calm", postgres, cleanup)
                 measurement, traces = await shop.trace(self.calm)
             if measurement.failed:
                 raise RunError(f"requests fail without a fault: see {self.folder}")
@@ -154,9 +156,16 @@ class Study:
         )
         self.import_system("rule_of_thumb")
 
+    def add_changes(self) -> None:
+        for file in sorted((SOURCE / "changes" / self.proxy).iterdir()):
+            self.configurations[file.stem] = file.read_text()
+
+    def runs_folder(self, version: str) -> Path:
+        return self.folder / f"{version}-{digest(self.configurations[version].encode())}"
+
     def cases(self, version: str) -> list[Case]:
         text = self.configurations[version]
-        folder = self.folder / f"{version}-{digest(text.encode())}"
+        folder = self.runs_folder(version)
         cases = []
         for pair in range(PAIRS):
             for fault in FAULTS:
@@ -174,6 +183,28 @@ class Study:
                 predicted = self.workbench.predict(scenario, case, LOAD_SECONDS, seeds)
                 runs.append(Run(version, case.fault, predicted, stored(case)))
         return Comparison(self.proxy, advice, runs)
+
+    def runs(self, version: str) -> Runs:
+        cases = self.cases(version)
+        if not all(result_file(case).exists() for case in cases):
+            raise RunError(f"{self.folder} lacks runs of {version}: measure them with --changes")
+        return {fault: [stored(case) for case in cases if case.fault == fault] for fault in FAULTS}
+
+    def review_changes(self) -> list[Change]:
+        runs = {version: self.runs(version) for version in self.configurations}
+        before = runs.pop("original")
+        self.import_system("original")
+
+        changes = []
+        for name, after in runs.items():
+            file = self.workbench.folder / f"review-{self.runs_folder(name).name}.json"
+            if not file.exists():
+                text = move_ports(self.configurations[name], self.traced_ports())
+                save(file, self.workbench.review("original.toml", text))
+            review = json.loads(file.read_text())
+            log(f"{self.proxy}, {name}: {review['headline']}")
+            changes.append(Change(self.proxy, name, review["verdict"], before, after))
+        return changes
 
 
 async def measure_case(shop: Bookshop, case: Case) -> None:
@@ -197,7 +228,7 @@ def is_finished(case: Case) -> bool:
     return result_file(case).exists() and not stored(case).is_disturbed()
 
 
-async def measure(studies: list[Study]) -> None:
+async def measure(studies: list[Study], postgres: Postgres) -> None:
     """Runs all configurations side by side, each on an instance of its own."""
     async with contextlib.AsyncExitStack() as cleanup:
         queues: dict[Bookshop, list[Case]] = {}
@@ -207,7 +238,9 @@ async def measure(studies: list[Study]) -> None:
                 if not all(map(is_finished, cases)):
                     # Each begins with another fault, so that surges do not compete for the CPU.
                     first = len(queues)
-                    queues[study.instance(version, cleanup)] = cases[first:] + cases[:first]
+                    queues[study.instance(version, postgres, cleanup)] = (
+                        cases[first:] + cases[:first]
+                    )
         for shop in queues:
             await shop.start()
         async with asyncio.TaskGroup() as tasks:
@@ -215,7 +248,9 @@ async def measure(studies: list[Study]) -> None:
                 tasks.create_task(measure_cases(shop, cases))
 
 
-async def prove(arguments: argparse.Namespace) -> int:
+@contextlib.asynccontextmanager
+async def prepared(studies: list[Study], arguments: argparse.Namespace) -> AsyncIterator[Postgres]:
+    """Installs the shop, starts its database and records the calm traces."""
     out = arguments.out
     out.mkdir(parents=True, exist_ok=True)
     log(f"Installing the packages in {arguments.venv}")
@@ -224,10 +259,32 @@ async def prove(arguments: argparse.Namespace) -> int:
         postgres = Postgres(cleanup)
         await postgres.start(out / "postgres.log")
         await postgres.create_tables(arguments.venv)
-        studies = [Study(proxy, arguments, postgres) for proxy in dict.fromkeys(arguments.proxy)]
         async with asyncio.TaskGroup() as tasks:
             for study in studies:
-                tasks.create_task(study.record_traces())
+                tasks.create_task(study.record_traces(postgres))
+        yield postgres
+
+
+async def measure_changes(studies: list[Study], arguments: argparse.Namespace) -> None:
+    for study in studies:
+        study.add_changes()
+    async with prepared(studies, arguments) as postgres:
+        await measure(studies, postgres)
+
+
+def review_changes(studies: list[Study], out: Path) -> int:
+    for study in studies:
+        study.add_changes()
+    verdicts = Verdicts([change for study in studies for change in study.review_changes()])
+    report = verdicts.to_markdown()
+    (out / "verdicts.md").write_text(report)
+    print(report)
+    return 0 if verdicts.is_met() else 1
+
+
+async def prove(studies: list[Study], arguments: argparse.Namespace) -> int:
+    out = arguments.out
+    async with prepared(studies, arguments) as postgres:
         for study in studies:
             study.import_system("original")
             log(f"{study.proxy}: imported {study.workbench.folder / 'original.toml'}")
@@ -237,7 +294,7 @@ async def prove(arguments: argparse.Namespace) -> int:
         for study in studies:
             advice[study] = await asyncio.to_thread(study.search)
             study.add_rivals(advice[study])
-        await measure(studies)
+        await measure(studies, postgres)
     log("Simulating the same runs")
     comparisons = [study.compare(advice[study]) for study in studies]
     report = "\n".join(comparison.to_markdown() for comparison in comparisons)
@@ -258,9 +315,13 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--hms", default="hms", help="the command; default: hms")
     parser.add_argument("--venv", type=Path, help="for the shop's packages; default: OUT/venv")
     parser.add_argument("--trials", type=int, help="is passed to `hms evolve`")
-    parser.add_argument("--short", action="store_true", help="only take traces, and import them")
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--short", action="store_true", help="only take traces, and import them")
+    mode.add_argument("--changes", action="store_true", help="only measure bookshop/changes")
+    mode.add_argument("--review", action="store_true", help="only review the measured changes")
     arguments = parser.parse_args()
-    for program in (arguments.hms, "git", *arguments.proxy):
+    others = () if arguments.review else ("git", "redis-server", *arguments.proxy)
+    for program in (arguments.hms, *others):
         if shutil.which(program) is None:
             parser.error(f"{program} is not installed, or not in PATH")
     arguments.hms = str(Path(shutil.which(arguments.hms) or "").resolve())
@@ -280,8 +341,14 @@ def describe(error: BaseException) -> str:
 def main() -> int:
     arguments = parse_arguments()
     prepare_process()
+    studies = [Study(proxy, arguments) for proxy in dict.fromkeys(arguments.proxy)]
     try:
-        return asyncio.run(prove(arguments))
+        if arguments.review:
+            return review_changes(studies, arguments.out)
+        if arguments.changes:
+            asyncio.run(measure_changes(studies, arguments))
+            return 0
+        return asyncio.run(prove(studies, arguments))
     except* (RunError, OSError, subprocess.CalledProcessError) as errors:
         log(describe(errors))
     return 2

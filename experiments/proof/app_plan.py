@@ -27,6 +27,7 @@ STOREFRONT = Service("storefront", "storefront:app", 8000, replicas=2, processes
 CATALOG = Service("catalog", "catalog.wsgi", 8100, replicas=3, processes=2, threads=1)
 SERVICES = (STOREFRONT, CATALOG)
 DATABASE = "postgresql"
+CACHE = "redis"
 
 TRAFFIC = Traffic(seed=1, rate=8, writes=0.2)
 PATIENCE = 10
@@ -43,4 +44,6 @@ FAULTS = (
     Fault("stall", CATALOG.name, replica=None, strength=1, at=4, length=4),
     Fault("slow-queries", DATABASE, replica=None, strength=0.1, at=4, length=15),
     Fault("surge", STOREFRONT.name, replica=None, strength=8, at=4, length=6),
+    Fault("broken-route", CATALOG.name, None, strength=1, at=4, length=15, route="GET api/books"),
+    Fault("cache-down", CACHE, replica=None, strength=1, at=4, length=10),
 )

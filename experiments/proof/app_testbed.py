@@ -1,6 +1,6 @@
 """Runs instances of the bookshop on loopback, and injects their faults.
 
-An instance has its own replicas, proxy and database. All share one PostgreSQL server.
+An instance has its own replicas, proxy, cache and database. All share one PostgreSQL server.
 """
 
 import asyncio
@@ -186,6 +186,37 @@ class Postgres:
         return await output_of(str(self.programs / "psql"), *flags, env=self.environment)
 
 
+class Redis:
+    """A server that stores nothing on disk, so it is empty after each start."""
+
+    process: Process
+
+    def __init__(self, folder: Path, cleanup: contextlib.AsyncExitStack) -> None:
+        self.folder = folder
+        self.cleanup = cleanup
+        self.port = reserve_port(cleanup)
+        # Django unpickles what it reads, so no other user of the machine may write.
+        self.password = secrets.token_hex()
+        self.url = f"redis://:{self.password}@127.0.0.1:{self.port}"
+
+    async def start(self) -> None:
+        settings = f'bind 127.0.0.1\nport {self.port}\nsave ""\nrequirepass {self.password}\n'
+        log = self.folder / "redis.log"
+        self.process = Process(["redis-server", "-"], log, cwd=self.folder, stdin=subprocess.PIPE)
+        self.cleanup.callback(self.process.end)
+        assert self.process.leader.stdin
+        with self.process.leader.stdin as pipe:
+            pipe.write(settings.encode())
+        await wait_until_ready(self.process, self.is_ready)
+
+    async def is_ready(self) -> bool:
+        with contextlib.suppress(ConnectionError):
+            _, writer = await asyncio.open_connection("127.0.0.1", self.port)
+            writer.close()
+            return True
+        return False
+
+
 class Relay:
     """The network between the catalog and PostgreSQL: it delays queries and cuts replicas off."""
 
@@ -237,8 +268,10 @@ class Bookshop:
         self.venv = venv
         self.postgres = postgres
         self.cleanup = cleanup
-        self.database = f"{proxy}_{folder.name}"
+        self.database = f"{proxy}_{folder.name}".replace("-", "_")
         self.relay = Relay(postgres.port)
+        self.redis = Redis(folder, cleanup)
+        self.broken_route_file = folder / "broken-route"
         self.ports = {
             service.port + offset: reserve_port(cleanup)
             for service in SERVICES
@@ -253,12 +286,16 @@ class Bookshop:
     async def start(self) -> None:
         self.folder.mkdir(parents=True, exist_ok=True)
         await self.postgres.sql(f"CREATE DATABASE {self.database} TEMPLATE postgres", "template1")
+        await self.redis.start()
+        self.broken_route_file.unlink(missing_ok=True)
         collector = await listen(self.collect, self.cleanup)
         self.environment = self.postgres.environment | {
             "PATH": str(self.venv / "bin"),
             "PYTHONDONTWRITEBYTECODE": "1",
             "PGPORT": str(await listen(self.relay.serve, self.cleanup)),
             "PGDATABASE": self.database,
+            "REDIS_URL": self.redis.url,
+            "BROKEN_ROUTE_FILE": str(self.broken_route_file),
             "CATALOG_URL": f"http://127.0.0.1:{self.ports[CATALOG.port]}",
             "DJANGO_SETTINGS_MODULE": "catalog.settings",
             "OTEL_EXPORTER_OTLP_ENDPOINT": f"http://127.0.0.1:{collector}",
@@ -344,6 +381,14 @@ class Bookshop:
                 self.relay.delay = QUERY_DELAY + fault.strength
                 await asyncio.sleep(fault.length)
                 self.relay.delay = QUERY_DELAY
+            case "broken-route":
+                self.broken_route_file.touch()
+                await asyncio.sleep(fault.length)
+                self.broken_route_file.unlink()
+            case "cache-down":
+                self.redis.process.end()
+                await asyncio.sleep(fault.length)
+                await self.redis.start()
             case kind:
                 assert kind == "surge", "only a surge is part of the load"
 

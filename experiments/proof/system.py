@@ -55,6 +55,7 @@ class Fault:
     strength: float
     at: float
     length: float
+    route: str | None = None
 
     def __str__(self) -> str:
         target = f"`{self.tier}`" if self.replica is None else f"a replica of `{self.tier}`"
@@ -69,6 +70,8 @@ class Fault:
             "lock": f"a table is locked for {self.length:g} s",
             "stall": f"{target} stalls for {self.length:g} s",
             "slow-queries": f"queries take {1000 * self.strength:g} ms longer",
+            "broken-route": f"one route of {target} is broken",
+            "cache-down": f"{target} is down for {self.length:g} s",
             "surge": f"{self.strength:g} times the load",
         }[self.kind]
 

@@ -14,7 +14,7 @@ from testbed import CONFIGURATIONS, DRAIN_SECONDS, Case
 LEAD = 3
 """The seconds before a simulated load."""
 EXIT_WORSE = 7
-"""Of `hms export`, if what it can write is worse than the original."""
+"""Of `hms export` and `review`, if the new settings are worse than the original."""
 
 Scenario = dict[str, Any]
 
@@ -46,6 +46,8 @@ def simulated_faults(fault: Fault) -> list[dict[str, Any]]:
         "hang": {"kind": "hang"},
         "gray": {"kind": "gray", "errors": fault.strength},
         "cut-off": {"kind": "errors"},
+        "broken-route": {"kind": "errors", "operation": fault.route},
+        "cache-down": {"kind": "errors"},
         "lock": {"kind": "hang"},
         "stall": {"kind": "hang"},
         "slow-queries": {"kind": "delay", "delay": f"{fault.strength}s"},
@@ -90,6 +92,16 @@ class Workbench:
             return Advice(error.stderr.strip())
         (self.folder / "export.json").write_text(json.dumps(export, indent=2))
         return Advice(export["verdict"], export["text"], (answer["family"] or {}).get("range"))
+
+    def review(self, file: str, changed: str) -> Any:
+        """Replaces the configuration, and returns what `hms review` says about that."""
+        self.configuration.write_text(changed)
+        try:
+            return self.hms("review", file, "--with", self.configuration.name)
+        except subprocess.CalledProcessError as error:
+            if error.returncode != EXIT_WORSE:
+                raise
+            return json.loads(error.stdout)
 
     def apply(self, patch: str) -> str:
         """Patches the configuration, and returns its new text."""

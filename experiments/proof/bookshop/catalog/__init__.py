@@ -1,1 +1,1 @@
-"""The API of the bookshop: Django on PostgreSQL."""
+"""The API of the bookshop: Django on PostgreSQL and Redis."""

@@ -19,4 +19,11 @@ DATABASES = {
         "CONN_MAX_AGE": None,
     }
 }
+CACHES = {
+    "default": {
+        "BACKEND": "django.core.cache.backends.redis.RedisCache",
+        "LOCATION": os.environ.get("REDIS_URL", ""),
+        "TIMEOUT": 10,
+    }
+}
 TIME_ZONE = "UTC"

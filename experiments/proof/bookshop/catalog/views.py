@@ -1,7 +1,9 @@
-"""The routes. All but the health check read the table of books."""
+"""The routes. All but the health check read the table of books. The list needs no cache."""
 
+import os
 from collections.abc import Iterable
 
+from django.core.cache import cache
 from django.core.paginator import Paginator
 from django.db.models import F
 from django.http import HttpRequest, HttpResponse, JsonResponse
@@ -18,7 +20,11 @@ def summaries(books: Iterable[Book]) -> list[dict[str, object]]:
 
 def details(book: Book) -> JsonResponse:
     reviews = list(book.reviews.order_by("-pk").values_list("text", flat=True)[:5])
-    related = summaries(book.author.books.all())
+    key = f"books-by-{book.author.pk}"
+    related = cache.get(key)
+    if related is None:
+        related = summaries(book.author.books.all())
+        cache.set(key, related)
     return JsonResponse({"title": book.title, "reviews": reviews, "books": related})
 
 
@@ -27,6 +33,8 @@ def health(request: HttpRequest) -> HttpResponse:
 
 
 def list_books(request: HttpRequest) -> JsonResponse:
+    if os.path.exists(os.environ["BROKEN_ROUTE_FILE"]):
+        raise RuntimeError("the testbed has broken this route")
     books = Book.objects.order_by("pk").prefetch_related("author")
     page = Paginator(books, 10).get_page(request.GET.get("page"))
     return JsonResponse({"title": f"Page {page.number}", "books": summaries(page)})
