@@ -33,6 +33,8 @@ CALM_SECONDS = 125
 SHORT_CALM_SECONDS = 30
 REPEATS_MAX = 3
 """The disturbed runs that one instance repeats. This bounds the time on a busy machine."""
+RUNS_AT_ONCE = 4
+"""Together they need less than one core."""
 SIMULATED_RUNS = 4
 """For each real run. Each draws other values from the ranges that the import assumes."""
 
@@ -207,21 +209,31 @@ class Study:
         return changes
 
 
-async def measure_case(shop: Bookshop, case: Case) -> None:
-    real = await shop.run(case)
+class Slots:
+    """Limits the runs at one time. A surge takes up to a core, so no two of them overlap."""
+
+    def __init__(self) -> None:
+        self.runs = asyncio.Semaphore(RUNS_AT_ONCE)
+        self.surges = asyncio.Lock()
+
+
+async def measure_case(shop: Bookshop, case: Case, slots: Slots) -> None:
+    is_surge = case.fault and case.fault.kind == "surge"
+    async with slots.surges if is_surge else contextlib.nullcontext(), slots.runs:
+        real = await shop.run(case)
     save(result_file(case), asdict(real))
     figures = f"{real.failed} of {real.requests} failed, lag {1000 * real.lag:.0f} ms"
     log(f"{shop.proxy}, {case.folder.name}: {figures}")
 
 
-async def measure_cases(shop: Bookshop, cases: list[Case]) -> None:
+async def measure_cases(shop: Bookshop, cases: list[Case], slots: Slots) -> None:
     for case in cases:
         if not result_file(case).exists():
-            await measure_case(shop, case)
+            await measure_case(shop, case, slots)
     disturbed = [case for case in cases if stored(case).is_disturbed()]
     disturbed.sort(key=lambda case: stored(case).lag, reverse=True)
     for case in disturbed[:REPEATS_MAX]:
-        await measure_case(shop, case)
+        await measure_case(shop, case, slots)
 
 
 def is_finished(case: Case) -> bool:
@@ -236,16 +248,17 @@ async def measure(studies: list[Study], postgres: Postgres) -> None:
             for version in study.configurations:
                 cases = study.cases(version)
                 if not all(map(is_finished, cases)):
-                    # Each begins with another fault, so that surges do not compete for the CPU.
+                    # Each begins with another fault, so that surges seldom wait for each other.
                     first = len(queues)
                     queues[study.instance(version, postgres, cleanup)] = (
                         cases[first:] + cases[:first]
                     )
         for shop in queues:
             await shop.start()
+        slots = Slots()
         async with asyncio.TaskGroup() as tasks:
             for shop, cases in queues.items():
-                tasks.create_task(measure_cases(shop, cases))
+                tasks.create_task(measure_cases(shop, cases, slots))
 
 
 @contextlib.asynccontextmanager

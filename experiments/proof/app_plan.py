@@ -34,7 +34,7 @@ PATIENCE = 10
 QUERY_DELAY = 0.02
 """Added to every query, so that a surge exhausts the workers before the machine's cores."""
 LOAD_SECONDS = 28
-PAIRS = 3
+PAIRS = 2
 
 FAULTS = (
     Fault("down", CATALOG.name, replica=0, strength=1, at=4, length=15),
