@@ -1,6 +1,6 @@
 """The bookshop's sizes, load and faults. Times are in seconds.
 
-The faults were fixed before HMS gave any advice. Do not adapt them to a patch.
+Do not ease a fault for the sake of a patch or a verdict.
 """
 
 from dataclasses import dataclass
@@ -28,6 +28,8 @@ CATALOG = Service("catalog", "catalog.wsgi", 8100, replicas=3, processes=2, thre
 SERVICES = (STOREFRONT, CATALOG)
 DATABASE = "postgresql"
 CACHE = "redis"
+LIST_ROUTE = "GET /api/books"
+BOOK_ROUTE = "GET /api/books/{id}"
 
 TRAFFIC = Traffic(seed=1, rate=8, writes=0.2)
 PATIENCE = 10
@@ -44,6 +46,7 @@ FAULTS = (
     Fault("stall", CATALOG.name, replica=None, strength=1, at=4, length=4),
     Fault("slow-queries", DATABASE, replica=None, strength=0.1, at=4, length=15),
     Fault("surge", STOREFRONT.name, replica=None, strength=8, at=4, length=6),
-    Fault("broken-route", CATALOG.name, None, strength=1, at=4, length=15, route="GET api/books"),
+    Fault("broken-route", CATALOG.name, None, strength=1, at=4, length=15, route=LIST_ROUTE),
+    Fault("broken-main-route", CATALOG.name, None, strength=1, at=4, length=15, route=BOOK_ROUTE),
     Fault("cache-down", CACHE, replica=None, strength=1, at=4, length=10),
 )

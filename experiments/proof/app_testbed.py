@@ -287,7 +287,7 @@ class Bookshop:
         self.folder.mkdir(parents=True, exist_ok=True)
         await self.postgres.sql(f"CREATE DATABASE {self.database} TEMPLATE postgres", "template1")
         await self.redis.start()
-        self.broken_route_file.unlink(missing_ok=True)
+        self.broken_route_file.write_text("")
         collector = await listen(self.collect, self.cleanup)
         self.environment = self.postgres.environment | {
             "PATH": str(self.venv / "bin"),
@@ -381,10 +381,10 @@ class Bookshop:
                 self.relay.delay = QUERY_DELAY + fault.strength
                 await asyncio.sleep(fault.length)
                 self.relay.delay = QUERY_DELAY
-            case "broken-route":
-                self.broken_route_file.touch()
+            case "broken-route" | "broken-main-route":
+                self.broken_route_file.write_text(fault.route or "")
                 await asyncio.sleep(fault.length)
-                self.broken_route_file.unlink()
+                self.broken_route_file.write_text("")
             case "cache-down":
                 self.redis.process.end()
                 await asyncio.sleep(fault.length)

@@ -47,6 +47,7 @@ def simulated_faults(fault: Fault) -> list[dict[str, Any]]:
         "gray": {"kind": "gray", "errors": fault.strength},
         "cut-off": {"kind": "errors"},
         "broken-route": {"kind": "errors", "operation": fault.route},
+        "broken-main-route": {"kind": "errors", "operation": fault.route},
         "cache-down": {"kind": "errors"},
         "lock": {"kind": "hang"},
         "stall": {"kind": "hang"},

@@ -2,6 +2,7 @@
 
 import os
 from collections.abc import Iterable
+from pathlib import Path
 
 from django.core.cache import cache
 from django.core.paginator import Paginator
@@ -12,6 +13,12 @@ from django.urls import path
 from django.views.decorators.http import require_GET, require_POST
 
 from .models import Book
+
+
+def fail_if_broken(route: str) -> None:
+    """Stands for a bad release. The testbed names the route in a file."""
+    if Path(os.environ["BROKEN_ROUTE_FILE"]).read_text() == route:
+        raise RuntimeError(f"the testbed has broken {route}")
 
 
 def summaries(books: Iterable[Book]) -> list[dict[str, object]]:
@@ -33,14 +40,14 @@ def health(request: HttpRequest) -> HttpResponse:
 
 
 def list_books(request: HttpRequest) -> JsonResponse:
-    if os.path.exists(os.environ["BROKEN_ROUTE_FILE"]):
-        raise RuntimeError("the testbed has broken this route")
+    fail_if_broken("GET /api/books")
     books = Book.objects.order_by("pk").prefetch_related("author")
     page = Paginator(books, 10).get_page(request.GET.get("page"))
     return JsonResponse({"title": f"Page {page.number}", "books": summaries(page)})
 
 
 def show_book(request: HttpRequest, book_id: int) -> JsonResponse:
+    fail_if_broken("GET /api/books/{id}")
     return details(get_object_or_404(Book, pk=book_id))
 
 
