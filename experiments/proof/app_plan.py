@@ -29,7 +29,7 @@ SERVICES = (STOREFRONT, CATALOG)
 DATABASE = "postgresql"
 CACHE = "redis"
 LIST_ROUTE = "GET /api/books"
-BOOK_ROUTE = "GET /api/books/{id}"
+BOOK_ROUTE = "GET /api/books/<int:book_id>"
 
 TRAFFIC = Traffic(seed=1, rate=8, writes=0.2)
 PATIENCE = 10

@@ -46,8 +46,8 @@ def simulated_faults(fault: Fault) -> list[dict[str, Any]]:
         "hang": {"kind": "hang"},
         "gray": {"kind": "gray", "errors": fault.strength},
         "cut-off": {"kind": "errors"},
-        "broken-route": {"kind": "errors", "operation": fault.route},
-        "broken-main-route": {"kind": "errors", "operation": fault.route},
+        "broken-route": {"kind": "errors"},
+        "broken-main-route": {"kind": "errors"},
         "cache-down": {"kind": "errors"},
         "lock": {"kind": "hang"},
         "stall": {"kind": "hang"},
@@ -58,6 +58,15 @@ def simulated_faults(fault: Fault) -> list[dict[str, Any]]:
     replica = {} if fault.replica is None else {"replica": fault.replica}
     times = {"at": f"{LEAD + fault.at:.3f}s", "for": f"{fault.length}s"}
     return [kinds[fault.kind] | times | {"target": {"service": fault.tier, **replica}}]
+
+
+def kinds_of_route(scenario: Scenario, fault: Fault) -> list[str]:
+    """An import splits a route by its calls, into `GET /a#1` and `GET /a#2`."""
+    (service,) = (it for it in scenario["service"] if it["name"] == fault.tier)
+    names = [operation["name"] for operation in service["operation"]]
+    kinds = [name for name in names if name.partition("#")[0] == fault.route]
+    assert kinds, f"{fault.route} is not among {names}"
+    return kinds
 
 
 class Workbench:
@@ -119,10 +128,13 @@ class Workbench:
         (load,) = scenario["load"]
         load = load | {"arrivals": {"kind": "timestamps", "file": f"{name}.csv"}}
         load.pop("peak", None)
+        faults = simulated_faults(case.fault)
+        if case.fault.route:
+            faults = [faults[0] | {"operation": it} for it in kinds_of_route(scenario, case.fault)]
         stated = scenario | {
             "run": {"duration": f"{LEAD + seconds + DRAIN_SECONDS}s", "running": True},
             "load": [load],
-            "fault": simulated_faults(case.fault),
+            "fault": faults,
         }
         stated.pop("episodes", None)
         write_scenario(self.folder / f"{name}.toml", stated)

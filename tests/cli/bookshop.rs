@@ -33,7 +33,7 @@ fn includes(value: &Value, truth: u64) -> bool {
 }
 
 #[test]
-#[ignore = "needs haproxy, nginx, PostgreSQL and Python 3.11"]
+#[ignore = "needs haproxy, nginx, PostgreSQL, Redis and Python 3.11"]
 fn the_import_of_a_real_application_has_its_database_writes_replicas_and_workers() {
     let bench = Bench::new();
     import_bookshop(&bench);
@@ -42,7 +42,7 @@ fn the_import_of_a_real_application_has_its_database_writes_replicas_and_workers
         let text = fs::read_to_string(file).unwrap();
         let model: Value = toml::from_str(&text).unwrap();
         let services = &model["service"];
-        assert_eq!(services.as_array().unwrap().len(), 3, "{proxy}: {text}");
+        assert_eq!(services.as_array().unwrap().len(), 4, "{proxy}: {text}");
 
         let database = named(services, "postgresql");
         assert_eq!(database["external"], true, "{proxy}: {text}");
@@ -50,6 +50,9 @@ fn the_import_of_a_real_application_has_its_database_writes_replicas_and_workers
             let operation = named(&database["operation"], statement);
             assert_eq!(operation["idempotent"], is_read, "{proxy}: {operation}");
         }
+
+        let cache = named(services, "redis");
+        assert_eq!(named(&cache["operation"], "SET")["idempotent"], true, "{proxy}: {cache}");
 
         let tiers = [("storefront", "catalog", 2, 8), ("catalog", "postgresql", 3, 2)];
         for (name, callee, replicas, workers) in tiers {

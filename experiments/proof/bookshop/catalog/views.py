@@ -47,7 +47,7 @@ def list_books(request: HttpRequest) -> JsonResponse:
 
 
 def show_book(request: HttpRequest, book_id: int) -> JsonResponse:
-    fail_if_broken("GET /api/books/{id}")
+    fail_if_broken("GET /api/books/<int:book_id>")
     return details(get_object_or_404(Book, pk=book_id))
 
 
