@@ -50,13 +50,21 @@ fn import(bench: &Bench, files: &[PathBuf], flags: &[&str]) -> Figures {
     [1e3 * value("p50"), 1e3 * value("p95"), 1e3 * value("p99"), value("rate")]
 }
 
-/// The figures of `my.toml` under a delay.
+/// The figures of `my.toml` under a delay, as the mean of several seeds.
 fn delayed(bench: &Bench, service: &str, millis: u32) -> Figures {
     let fault = format!(
         "fault=[{{ kind = 'delay', at = '1s', delay = '{millis}ms', target.service = '{service}' }}]"
     );
     // The real frontend is written in Go, and has no pool that slow calls could fill.
-    simulated(bench, 3501, &[&fault, "run.duration=40min", "service.frontend.workers=100"])
+    let values = [&fault, "run.duration=10min", "service.frontend.workers=100"];
+    let runs: Vec<Figures> = (1..=8).map(|seed| simulated(bench, seed, &values)).collect();
+    mean(&runs)
+}
+
+fn mean(rows: &[Figures]) -> Figures {
+    std::array::from_fn(|column| {
+        rows.iter().map(|row| row[column]).sum::<f64>() / rows.len() as f64
+    })
 }
 
 /// The figures of `my.toml` without episodes and at the traced load.
@@ -128,9 +136,7 @@ fn errors_of_delays(folder: &Path, minutes: &[&str]) -> Figures {
     let files: Vec<PathBuf> = minutes.iter().map(|name| folder.join(name)).collect();
     import(&bench, &files, &["--clients", "20"]);
     let errors = DELAYS.map(|fault| predict(&bench, folder, "network-delay", fault));
-    let mean: Figures = std::array::from_fn(|column| {
-        errors.iter().map(|row| row[column]).sum::<f64>() / errors.len() as f64
-    });
+    let mean = mean(&errors);
     println!("mean errors from {minutes:?}, in %: {:.1?}", mean.map(|error| 100.0 * error));
     mean
 }
