@@ -63,8 +63,6 @@ const WORK_SHARE_MAX: f64 = 0.7;
 const WORK_EXCESS_MAX: f64 = 0.01;
 /// Work replaces at most this share of the waits, since they are written as rounded fits.
 const WAIT_SHARE_MAX: f64 = 0.9;
-/// Without a limit, less work than so many ns is not worth a range for the user to check.
-const WORK_RANGE_MIN: f64 = 1e6;
 /// Without traced throttling, a CPU quota is enough for so many standard deviations more requests.
 const QUOTA_HEADROOM: f64 = 2.5;
 
@@ -199,7 +197,7 @@ fn widen_unlimited_work(service: &Service, plan: &mut ServicePlan<'_>, calm: &Qu
         .min(service.time_inside)
         .min(work.low + WAIT_SHARE_MAX * wait)
         .min(1e9 * CPU_BUSY_MAX / calm.rate);
-    if high > work.low.max(WORK_RANGE_MIN) {
+    if high > work.low {
         *work = Range::new([work.low, high], "assumed: up to the own time of its spans");
     }
 }
