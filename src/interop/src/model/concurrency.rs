@@ -1,10 +1,12 @@
-//! What the overlaps of a service's own spans say about its workers.
+//! What a service's language and the overlaps of its own spans say about its workers.
 
 use std::collections::BTreeMap;
 
+use super::evidence::common;
 use super::identity::running;
 use super::times::{most_at_once, open_at_each_start};
 use super::visits::Visit;
+use crate::traces::Runtime;
 
 /// Of two processes with threads, one would have taken two requests in so many crowded moments, but
 /// for a chance of 3 %.
@@ -13,6 +15,8 @@ const CROWDED_MOMENTS: usize = 5;
 /// How many requests a service was seen to serve at once.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Concurrency {
+    /// The runtime, if all spans that name one agree.
+    pub(crate) runtime: Option<Runtime>,
     /// The processes that run at one time, if its spans name them.
     pub(crate) processes: Option<u32>,
     /// The most in one process or replica; 0 if the spans name neither.
@@ -33,6 +37,7 @@ impl Concurrency {
         let mut in_all = open_at_each_start(visits.iter().map(own_span));
         in_all.sort_unstable();
         Concurrency {
+            runtime: common(visits.iter().filter_map(|visit| visit.instance.runtime)),
             processes: running(visits, |visit| visit.instance.process.into()),
             most_in_one: in_each.max().unwrap_or(0),
             most: in_all.last().copied().unwrap_or(0),

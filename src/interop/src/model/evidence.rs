@@ -18,13 +18,17 @@ use crate::traces::{
 pub(crate) enum Access {
     ReadingName,
     ReadingStatement,
+    Lookup,
     SettingStatement,
+    CacheFill,
     SafeMethod(&'static str),
     #[default]
     NoEvidence,
     /// By a statement or a call that is no call of the model.
     WritesInside,
     Message,
+    /// Sets a key, and nothing shows that this fills a cache.
+    StoresValue,
     WritingStatement,
     UnsafeMethod(&'static str),
 }
@@ -37,8 +41,10 @@ impl Access {
     pub(crate) fn reason(self) -> &'static str {
         match self {
             Access::ReadingName => "the verb in its name",
-            Access::ReadingStatement => "its statement only reads",
+            Access::ReadingStatement | Access::Lookup => "its statement only reads",
             Access::SettingStatement => "it sets a value, which is safe to repeat",
+            Access::CacheFill => "it follows a lookup, so it fills a cache",
+            Access::StoresValue => "it stores a value without a lookup before it",
             Access::SafeMethod(method) | Access::UnsafeMethod(method) => method,
             Access::NoEvidence => "nothing shows that it only reads",
             Access::WritesInside => "a span inside it writes",
@@ -122,6 +128,7 @@ fn merged(sides: [&Exchange; 3]) -> Exchange {
         rpc_service: name(|side| side.rpc_service),
         rpc_method: name(|side| side.rpc_method),
         statement: sides.iter().filter_map(|side| side.statement).max(),
+        is_key_value: sides.iter().find_map(|side| side.is_key_value),
         status: sides.iter().find_map(|side| side.status),
         sampling: sides.iter().find_map(|side| side.sampling),
         ..*sides[0]
@@ -164,6 +171,10 @@ impl Evidence {
         let access = match (statement, procedure, method) {
             (Some(Effect::Writes), _, _) => Access::WritingStatement,
             (Some(Effect::Reads), _, _) => Access::ReadingStatement,
+            (Some(Effect::LooksUp), _, _) => Access::Lookup,
+            (Some(Effect::Sets), _, _) if exchange.may_be_key_value(spans.name(exchange.peer)) => {
+                Access::StoresValue
+            }
             (Some(Effect::Sets), _, _) => Access::SettingStatement,
             (None, _, Some(safe @ ("GET" | "HEAD" | "OPTIONS" | "TRACE"))) => {
                 Access::SafeMethod(safe)

@@ -45,6 +45,7 @@ pub(super) struct Visit {
     pub(super) evidence: u32,
     /// Whether it writes by a statement or a call that is no visit.
     writes_inside: bool,
+    fills_cache: bool,
     /// Whether it is, or is below, an attempt whose failure a retry made good.
     is_retried: bool,
     pub(super) is_async: bool,
@@ -111,6 +112,7 @@ impl Visits {
             let mut calls =
                 builder.calls(sources[next], &mut visits.list[next], &mut visits.counts);
             visits.counts.retried += forgive_retried(&visits.list[next], &mut calls);
+            mark_cache_fills(&mut calls, &builder.evidence);
             let start = visits.list.len() as u32;
             visits.list[next].calls = start..start + calls.len() as u32;
             for (source, call) in calls {
@@ -129,7 +131,11 @@ impl Visits {
 
 impl Visit {
     pub(super) fn access(&self, evidence: &[Evidence]) -> Access {
-        let own = evidence[self.evidence as usize].access;
+        let own = if self.fills_cache {
+            Access::CacheFill
+        } else {
+            evidence[self.evidence as usize].access
+        };
         if self.writes_inside { own.max(Access::WritesInside) } else { own }
     }
 
@@ -350,6 +356,7 @@ impl Builder<'_> {
             is_client_error: outcome == Outcome::ClientError,
             evidence: self.evidence_of[position as usize],
             writes_inside: request.writes_inside,
+            fills_cache: false,
             is_retried: false,
             is_async,
             calls: 0..0,
@@ -387,6 +394,23 @@ impl Builder<'_> {
         }
         calls.sort_by_key(|(_, visit)| visit.offset);
         calls
+    }
+}
+
+/// Takes a stored value for a cache fill if the request has looked a key up in the same store.
+///
+/// Keys are mostly masked, so they are not compared. One lookup can explain several values: Django
+/// stores a page and its headers after one miss.
+fn mark_cache_fills(calls: &mut [(u32, Visit)], evidence: &[Evidence]) {
+    let mut first_lookups = BTreeMap::new();
+    for (_, call) in calls.iter().filter(|(_, call)| call.access(evidence) == Access::Lookup) {
+        first_lookups.entry(call.service).or_insert(call.offset);
+    }
+
+    for (_, call) in calls {
+        // A clock that counts milliseconds may give both calls the same start.
+        let follows = first_lookups.get(&call.service).is_some_and(|first| *first <= call.offset);
+        call.fills_cache = follows && call.access(evidence) == Access::StoresValue;
     }
 }
 

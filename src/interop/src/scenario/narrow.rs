@@ -1,4 +1,4 @@
-//! Replaces assumed ranges by what metrics, traces at several loads and sizes of pools show.
+//! Replaces assumed ranges by what metrics, traces at several loads, runtimes and sizes of pools show.
 
 use std::collections::BTreeSet;
 
@@ -14,6 +14,7 @@ use crate::model::{Model, QUOTA_PERIOD, Role, Service};
 use crate::note::{Note, NoteKind};
 use crate::settings::Pool;
 use crate::settings::names::Names;
+use crate::traces::Runtime;
 use crate::usage::Usage;
 
 /// The ample ends are a tenth busy, so they are still ample at this many times the traced load.
@@ -24,6 +25,12 @@ const CPU_BUSY_MAX: f64 = 0.85;
 const ASSUMED_BUSY_MAX: f64 = 0.7;
 /// The report shows the model's CPU use beside the measured one if they differ by this share.
 const DIFFERENCE_SHOWN: f64 = 0.1;
+/// The fewest workers of a large pool: requests may wait for one of HikariCP's ten connections.
+const LARGE_POOL_MIN: u32 = 10;
+/// A small pool has at most so many workers, or so many times the requests in progress at the peak
+/// if that is more. Both were chosen by hand; `tests/cli/bookshop.rs` checks them on gunicorn.
+const SMALL_POOL_MAX: u32 = 16;
+const SMALL_POOL_HEADROOM: f64 = 2.0;
 
 /// Sets the measured work. It comes before the ranges, since it leaves less time for queueing.
 pub(super) fn set_work(plan: &mut Plan<'_>, model: &Model, usage: &Usage, notes: &mut Notes) {
@@ -104,6 +111,7 @@ pub(super) fn ranges(
 ) {
     set_peaks(&mut plan.peaks, model, usage, notes);
     bound_queueing(plan, model, notes);
+    fit_runtimes(plan, model);
     set_worker_processes(plan, model, notes);
     set_pools(plan, model, pools, notes);
 }
@@ -150,6 +158,33 @@ fn bound_queueing(plan: &mut Plan<'_>, model: &Model, notes: &mut Notes) {
     }
     let heading = "the fewest `workers` that agree with the latencies at several loads";
     notes.list(NoteKind::Measured, heading, &narrowed);
+}
+
+/// Keeps the part of each range of workers that is usual in the service's language.
+fn fit_runtimes(plan: &mut Plan<'_>, model: &Model) {
+    let peak = plan.peaks.iter().map(|peak| peak.high).fold(1.0, f64::max);
+    for (service, plan) in model.services.iter().zip(&mut plan.services) {
+        let (Some(runtime), Role::Server) = (service.concurrency.runtime, service.role) else {
+            continue;
+        };
+
+        // A library inside the process starts a span only once the request has a worker.
+        let replicas = plan.replicas.max(service.replicas.unwrap_or(1));
+        let low = plan.ranges.workers.low.max(service.concurrency.fewest_workers(replicas));
+        let high = plan.ranges.workers.high.max(low);
+
+        let (ends, pools) = match runtime {
+            Runtime::Tasks => ([high; 2], "no pool"),
+            Runtime::LargePool => ([low.max(LARGE_POOL_MIN).min(high), high], "a large pool"),
+            Runtime::SmallPool => {
+                let in_progress = low.max(plan.peak.div_ceil(plan.replicas));
+                let roomy = (SMALL_POOL_HEADROOM * peak * f64::from(in_progress)) as u32;
+                ([low, roomy.max(SMALL_POOL_MAX).min(high)], "a small pool")
+            }
+        };
+        let source = format!("assumed: servers in its language mostly have {pools}");
+        plan.ranges.workers = Range::new(ends, source);
+    }
 }
 
 fn set_worker_processes(plan: &mut Plan<'_>, model: &Model, notes: &mut Notes) {

@@ -7,9 +7,12 @@
 use hms_machine::protocol::Protocol;
 
 use super::Flaw;
-use super::effect::Effect;
-use super::exchange::{Address, Exchange, Recorder, Status, System, http_method};
+use super::effect::{Effect, is_sql_setting};
+use super::exchange::{
+    Address, Exchange, Recorder, Status, System, http_method, is_key_value_store,
+};
 use super::probes::{is_health_agent, is_health_path, may_be_probe};
+use super::runtime::Runtime;
 use super::sampling::Sampling;
 use super::span::{
     Flags, Instance, Kind, Location, NAME_LENGTH_MAX, Outcome, Span, SpanKey, Spans, Symbol,
@@ -38,6 +41,8 @@ pub(super) enum Attribute {
     Instance {
         rank: u8,
     },
+    /// The language of the library that wrote the span.
+    Language,
     Peer {
         rank: u8,
     },
@@ -94,6 +99,7 @@ impl Attribute {
             "service.instance.id" => Attribute::Instance { rank: PROCESS },
             "host.name" | "hostname" => Attribute::Instance { rank: HOST },
             "ip" => Attribute::Instance { rank: 1 },
+            "telemetry.sdk.language" | "jaeger.version" => Attribute::Language,
             "peer.service" | "service.peer.name" => Attribute::Peer { rank: STATED_PEER },
             "db.system" | "db.system.name" | "messaging.system" => Attribute::Store,
             "db.statement" | "db.query.text" | "db.operation" | "db.operation.name"
@@ -161,6 +167,7 @@ impl Attribute {
             | Attribute::Environment
             | Attribute::ServiceNamespace
             | Attribute::Instance { .. }
+            | Attribute::Language
             | Attribute::Peer { .. }
             | Attribute::Store
             | Attribute::StoreType
@@ -226,15 +233,19 @@ impl Draft {
             Attribute::Environment => self.location[1] = spans.intern(value),
             Attribute::ServiceNamespace => self.location[2] = spans.intern(value),
             Attribute::Instance { rank } => self.set_instance(rank, value),
+            Attribute::Language => self.instance.runtime = Runtime::of_language(value),
             Attribute::Peer { rank } => self.set_peer(rank, value, spans),
             Attribute::Store => {
-                self.set_system(System::of_store(value));
+                self.set_store(value);
                 self.set_peer(3, value, spans);
             }
-            Attribute::StoreType => self.set_system(System::of_store(value)),
+            Attribute::StoreType => self.set_store(value),
             Attribute::Statement => {
                 self.set_system(System::Store);
                 self.exchange.statement = self.exchange.statement.max(Effect::of_statement(value));
+                if self.exchange.is_key_value.is_none() && is_sql_setting(value) {
+                    self.exchange.is_key_value = Some(false);
+                }
             }
             Attribute::RpcSystem | Attribute::Component if is_grpc(value) => {
                 self.set_system(System::Grpc)
@@ -332,6 +343,12 @@ impl Draft {
 
     fn set_recorder(&mut self, recorder: Recorder) {
         self.exchange.recorder = self.exchange.recorder.max(recorder);
+    }
+
+    fn set_store(&mut self, product: &str) {
+        self.set_system(System::of_store(product));
+        let is_key_value = Some(is_key_value_store(product));
+        self.exchange.is_key_value = self.exchange.is_key_value.max(is_key_value);
     }
 
     fn set_system(&mut self, system: System) {

@@ -9,8 +9,10 @@ use crate::label::is_among;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Effect {
     Reads,
-    /// It sets a value that it states, as when a cache is filled, or a variable of its connection.
-    /// To repeat that changes nothing.
+    /// A read of the value of a key, which a cache may lack.
+    LooksUp,
+    /// Sets a variable of the connection, or the value of a key. Only the calls before it can tell
+    /// whether the latter fills a cache.
     Sets,
     Writes,
 }
@@ -22,6 +24,7 @@ const COMMAND_READS: &str = "get gets mget get_multi getrange getbit strlen exis
     sismember smismember scard sscan sinter sunion sdiff zrange zrevrange zrangebyscore \
     zrevrangebyscore zscore zrank zrevrank zcard zcount zscan xrange xlen pfcount geosearch \
     find findone getmore aggregate count countdocuments distinct search msearch";
+const LOOKUPS: &str = "get gets mget get_multi hget hmget hgetall";
 /// They change no data themselves: the statements of a transaction have spans of their own.
 const SESSION_COMMANDS: &str = "begin start commit rollback savepoint release use discard reset \
     deallocate connect ping auth hello info quit";
@@ -65,6 +68,30 @@ fn without_leading_comments(mut statement: &str) -> &str {
     }
 }
 
+/// Whether a `SET` of Redis has an option such as `NX` among its masked arguments. Key and value
+/// are a pair, and so is an expiry, so such an option makes their number odd.
+fn has_masked_option(command: &str) -> bool {
+    let mut words = command.split_whitespace();
+    if !words.next().is_some_and(|verb| is_among(verb, "set")) {
+        return false;
+    }
+    let after_key: Vec<&str> = words.skip(1).collect();
+    let masked = match after_key[..] {
+        // OpenTelemetry for JavaScript writes `SET key [4 other arguments]`.
+        [count, "other", "arguments]"] => count.trim_start_matches('[').parse().unwrap_or(0),
+        _ if after_key.iter().all(|word| *word == "?") => after_key.len(),
+        _ => 0,
+    };
+    masked > 0 && masked.is_multiple_of(2)
+}
+
+/// Whether a statement has the form of SQL's `SET`, such as `SET a = 1` or `SET NAMES utf8`.
+pub(super) fn is_sql_setting(statement: &str) -> bool {
+    let mut words = statement.split_whitespace();
+    let is_sql = |word: &str| word.contains('=') || is_among(word, "to names transaction zone");
+    words.next().is_some_and(|verb| is_among(verb, "set")) && words.take(3).any(is_sql)
+}
+
 impl Effect {
     /// That of SQL, or of commands of Redis or MongoDB; `None` if the verb is not known.
     pub(crate) fn of_statement(statement: &str) -> Option<Effect> {
@@ -89,7 +116,8 @@ impl Effect {
             && !tokens(statement).any(|word| word.eq_ignore_ascii_case("from"))
             && functions.any(|name| !name.is_some_and(|name| is_among(name, SESSION_FUNCTIONS)));
         let sets = verbs.iter().any(|verb| is_among(verb, SETTING_COMMANDS));
-        let mut options = commands.flat_map(|command| command.split_whitespace().skip(1));
+        let looks_up = verbs.iter().any(|verb| is_among(verb, LOOKUPS));
+        let mut options = commands.clone().flat_map(|command| command.split_whitespace().skip(1));
         let writes = calls_a_function
             || ((is_query || has_sql)
                 && tokens(statement).any(|word| is_among(word, WRITING_CLAUSES)))
@@ -97,10 +125,12 @@ impl Effect {
                 && options.any(|word| {
                     is_among(word, SETTING_OPTIONS) || is_among(word, WRITING_CLAUSES)
                 }))
+            || (sets && commands.clone().any(has_masked_option))
             || !verbs.into_iter().all(is_harmless);
         Some(match (writes, sets) {
             (true, _) => Effect::Writes,
             (false, true) => Effect::Sets,
+            (false, false) if looks_up => Effect::LooksUp,
             (false, false) => Effect::Reads,
         })
     }
@@ -156,7 +186,7 @@ mod tests {
         for reading in [
             "/* app */ select last_update\nfrom t where state = 'delete';",
             "WITH a AS (SELECT 1) SELECT * FROM a",
-            "HGETALL update:7",
+            "HKEYS update:7",
             "SELECT set_config('TimeZone', 'UTC', false)",
             "SAVEPOINT s1",
             r#"{"find": "users"}"#,

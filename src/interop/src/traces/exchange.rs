@@ -5,6 +5,7 @@ use hms_machine::protocol::{ErrorStatus, METHODS, Protocol};
 use super::effect::Effect;
 use super::sampling::Sampling;
 use super::span::{Outcome, Symbol};
+use crate::label::is_among;
 
 /// The codes of gRPC, by their numbers.
 const GRPC_CODES: [&str; 17] = [
@@ -46,9 +47,23 @@ pub(crate) struct Exchange {
     pub(crate) rpc_service: Symbol,
     pub(crate) rpc_method: Symbol,
     pub(crate) statement: Option<Effect>,
+    /// Whether the callee is a store such as Redis, in which `SET` changes data.
+    pub(crate) is_key_value: Option<bool>,
     pub(crate) status: Option<Status>,
     pub(crate) recorder: Recorder,
     pub(crate) sampling: Option<Sampling>,
+}
+
+impl Exchange {
+    /// Whether `SET` may store data, and not just a variable of the connection as in SQL.
+    pub(crate) fn may_be_key_value(&self, peer: &str) -> bool {
+        self.is_key_value
+            .unwrap_or_else(|| System::of_peer(peer).is_none() || is_key_value_store(peer))
+    }
+}
+
+pub(super) fn is_key_value_store(product: &str) -> bool {
+    is_among(product, "redis valkey keydb dragonfly memcache memcached cache hazelcast etcd")
 }
 
 /// The program that has written a span. Of several signs, the greatest counts.

@@ -9,6 +9,7 @@ mod exchange;
 mod json;
 mod probes;
 mod protobuf;
+mod runtime;
 mod sampling;
 mod span;
 mod table;
@@ -20,6 +21,7 @@ use std::io::{self, BufRead, BufReader, Read};
 
 pub(crate) use self::effect::{Effect, is_reading_name};
 pub(crate) use self::exchange::{Address, Exchange, Recorder, Status, System, http_method};
+pub(crate) use self::runtime::Runtime;
 pub(crate) use self::span::{Instance, Kind, Location, Outcome, Span, SpanKey, Symbol};
 pub use self::span::{SPANS_MAX, Spans};
 pub use self::table::SpanTable;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Flaw;
 use super::exchange::Exchange;
+use super::runtime::Runtime;
 use crate::label::is_among;
 
 /// Most spans of one import. They take about 3 GB.
@@ -105,6 +106,7 @@ pub(crate) struct Instance {
     /// `service.instance.id`, which some SDKs give to each worker process.
     pub(crate) process: u16,
     pub(crate) host: u16,
+    pub(crate) runtime: Option<Runtime>,
 }
 
 /// What is known of a span besides its names and times.

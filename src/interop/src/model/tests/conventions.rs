@@ -74,12 +74,13 @@ fn only_a_get_for_a_fixed_path_is_a_probe() {
 }
 
 #[test]
-fn housekeeping_and_filling_a_cache_are_no_writes() {
+fn housekeeping_is_no_write() {
     for (span, is_write) in [
         ("sql.conn.reset_session,mysql,", false),
         ("sql.rows,mysql,", false),
         ("SET,mysql,SET NAMES utf8", false),
-        ("SETEX,redis,SETEX ? ? ?", false),
+        ("SET,postgresql,", false),
+        ("SETEX,redis,SETEX ? ? ?", true),
         ("sql.conn.exec,mysql,", true),
         ("SET,redis,SET lock ? NX", true),
         ("INCR,redis,INCR ?", true),
@@ -87,6 +88,52 @@ fn housekeeping_and_filling_a_cache_are_no_writes() {
         let rows = ["1,,inn,GET /,,".to_owned(), format!("2,1,inn,{span}")];
         let model = measure(table("db.system,db.statement", rows)).unwrap();
         assert_eq!(model.services[1].operations[0].access.is_write(), is_write, "{span}");
+    }
+}
+
+#[test]
+fn a_set_fills_a_cache_only_after_a_lookup_in_its_store_and_without_an_option() {
+    for (calls, is_write) in [
+        ("redis,GET ?|redis,SET ? ?", false),
+        ("redis,GET ?|mysql,SELECT a FROM b|redis,SET ? ? ? ?|redis,SETEX ? ? ?", false),
+        ("redis,HGETALL update:7|redis,HSET ? ? ?", false),
+        ("redis,get room|redis,set room [3 other arguments]", false),
+        (",SET search_path = inn", false),
+        (",SET ? ?", true),
+        ("redis,SET vote:room=7 ?", true),
+        ("redis,SET ? ?|redis,GET ?", true),
+        ("redis,PING|redis,EXISTS ?|redis,SET ? ?", true),
+        ("memcached,get ?|redis,SET ? ?", true),
+        ("redis,GET ?|redis,SET ? ? ?", true),
+        ("redis,GET ?|redis,SET door ? ? ? ?", true),
+        ("redis,get room|redis,set door [4 other arguments]", true),
+    ] {
+        let mut spans = Spans::default();
+        let mut csv = "trace_id,span_id,parent_id,start_ms,duration_ms,service,name,kind,\
+            db.system,db.statement\n1,1,,0,9,inn,GET /,server,,\n"
+            .to_owned();
+        for (call, id) in calls.split('|').zip(2..) {
+            csv += &format!("1,{id},1,{id},1,inn,ask,client,{call}\n");
+        }
+        traces::read("t", csv.as_bytes(), &mut spans).unwrap();
+        let model = measure(spans).unwrap();
+        assert_eq!(kinds(&model).concat().contains('!'), is_write, "{calls}");
+    }
+}
+
+#[test]
+fn a_vote_in_the_same_store_leaves_a_cache_fill_a_read() {
+    let rows = [
+        "1,,inn,GET /rooms,",
+        "2,1,inn,GET,redis",
+        "3,1,inn,SET,redis",
+        "1,,inn,GET /vote,",
+        "2,1,inn,SET,redis",
+    ];
+    let model = measure(table("db.system", rows.repeat(30))).unwrap();
+    for page in &model.services[0].operations {
+        let writes = page.calls.iter().any(|call| model.operation(call.target).access.is_write());
+        assert_eq!(writes, page.name == "GET /vote", "{:?}", kinds(&model));
     }
 }
 

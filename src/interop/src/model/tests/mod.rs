@@ -36,7 +36,7 @@ pub(crate) fn spans<'a>(traces: impl Iterator<Item = (u64, Trace<'a>)>) -> Spans
 }
 
 /// A table with further columns. A row is `id,parent,service,name,…`, and id 1 begins a trace.
-fn table(columns: &str, rows: impl IntoIterator<Item = impl ToString>) -> Spans {
+pub(crate) fn table(columns: &str, rows: impl IntoIterator<Item = impl ToString>) -> Spans {
     let mut csv =
         format!("trace_id,start_ms,duration_ms,span_id,parent_id,service,name,{columns}\n");
     let mut trace = 0;

@@ -4,7 +4,7 @@ use hms_machine::{Distribution, Purpose, Seed, Streams};
 
 use super::*;
 use crate::model::measure;
-use crate::model::tests::spans;
+use crate::model::tests::{spans, table};
 
 /// The first service of an import that is a valid scenario.
 fn service(model: &Model, settings: &SystemSettings, sampling: f64) -> Toml {
@@ -45,6 +45,22 @@ fn an_idle_service_may_have_a_single_worker() {
     for (trace, workers) in [("1 - web page server 0 5", "[1, 100]"), (PAGE, "[2, 100]")] {
         let web = service(&measured(&[(20, trace)]), &SystemSettings::default(), 1.0);
         assert_eq!(web["workers"].to_string(), workers);
+    }
+}
+
+#[test]
+fn the_language_and_overlapping_spans_narrow_the_workers() {
+    for (column, language, at_once, workers) in [
+        ("telemetry.sdk.language", "go", 1, "100"),
+        ("jaeger.version", "Node-3.19.0", 1, "100"),
+        ("telemetry.sdk.language", "java", 1, "[10, 100]"),
+        ("telemetry.sdk.language", "python", 1, "[1, 16]"),
+        ("telemetry.sdk.language", "python", 12, "[12, 36]"),
+        ("telemetry.sdk.language", "cpp", 1, "[1, 100]"),
+    ] {
+        let rows = (0..50).flat_map(|_| 1..=at_once).map(|id| format!("{id},,web,page,{language}"));
+        let web = service(&measure(table(column, rows)).unwrap(), &SystemSettings::default(), 1.0);
+        assert_eq!(web["workers"].to_string(), workers, "{language}");
     }
 }
 
