@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use hms_inputs::Inputs;
 use hms_inputs::parameters::{number, value_of};
-use hms_machine::protocol::operation_of;
+use hms_machine::protocol::{Wire, operation_of};
 use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, ServiceId};
 use hms_scenario::model::{CallPolicy, Fixed, Operation, Scenario};
@@ -367,7 +367,23 @@ impl Space {
             system.is_none_or(|system| setting.is_per_route_in(system))
                 && !self.scenario.services[call.to].fixed.contains(&Fixed::Retries)
                 && self.can_tell_apart(system, call, write)
+                && (system != Some(System::Nginx) || self.can_location_spare(call, write, setting))
         })
+    }
+
+    /// Whether a location of nginx can give a read a setting that then does not act on a write. It
+    /// knows no methods, but nginx repeats no POST by itself.
+    fn can_location_spare(&self, read: &Call, write: &Call, setting: &Setting) -> bool {
+        let callee = &self.scenario.services[read.to];
+        let wire = Wire { method: None, ..callee.wire(read.operation) };
+        let is_plain = wire.path.as_ref().is_some_and(|path| !path.contains('*'));
+        (is_plain && wire.is_distinct_from(&callee.wire(write.operation)))
+            || !settings::can_act(
+                &self.scenario,
+                &self.baseline,
+                &self.scope_of(write),
+                setting.name,
+            )
     }
 
     /// Whether a system can tell two calls to one service apart.

@@ -140,10 +140,10 @@ impl Part {
         match self {
             Deployment | Autoscaler | DisruptionBudget => Level::Service,
             VirtualService | EnvoyRoute | EnvoyRetries | Resilience4j => Level::Call,
-            GrpcMethod => Level::Operation,
+            GrpcMethod | NginxLocation => Level::Operation,
             DestinationRule | HttpRoute | EnvoyCluster | EnvoyThresholds | EnvoyCheck
-            | HaproxyBackend | HaproxyServer | HaproxyCheck | NginxLocation | NginxUpstream
-            | NginxServer | GrpcChannel => Level::Callee,
+            | HaproxyBackend | HaproxyServer | HaproxyCheck | NginxUpstream | NginxServer
+            | GrpcChannel => Level::Callee,
         }
     }
 

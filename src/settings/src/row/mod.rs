@@ -221,9 +221,9 @@ impl Setting {
     /// Whether a system can give it to some operations of a service only.
     pub fn is_per_route_in(&self, system: System) -> bool {
         match system {
-            // By `http-request disable-l7-retry`.
-            System::Haproxy => self.is_retry_condition(),
-            System::Nginx | System::Resilience4j => false,
+            // By `http-request disable-l7-retry`, and by a location.
+            System::Haproxy | System::Nginx => self.is_retry_condition(),
+            System::Resilience4j => false,
             System::Kubernetes
             | System::Istio
             | System::GatewayApi
