@@ -128,6 +128,7 @@ fn a_change_that_blocks_releases_or_drains_is_harm() {
     for (old, new, cause) in [
         ("0, maxUnavailable: 1", "1, maxUnavailable: 0", "anti-affinity"),
         ("maxUnavailable: 1\n", "minAvailable: 100%\n", "eviction"),
+        ("  maxUnavailable: 1\n", "", "eviction"),
     ] {
         let ended = review(&bench, &manifests.replace(old, new), "down");
         assert!(ended.code == Some(7) && ended.stdout.contains(cause), "{}", ended.stdout);

@@ -47,29 +47,22 @@ pub(in crate::settings) fn services(object: &Object<'_>, directory: &Directory) 
 /// The settings for the budgets of a service.
 pub(super) fn read(
     budgets: &[Object<'_>],
-
     directory: &Directory,
     notes: &mut Vec<Note>,
 ) -> Result<Policy, BadInput> {
     let mut policy = Policy::default();
     let Some(budget) = budgets.first() else { return Ok(policy) };
     if let Some(second) = budgets.get(1) {
-        let text = "no pod can be evicted, since this is a second budget for the same pods";
-        notes.push(note(NoteKind::Inferred, text, second.node));
-        policy.state(BUDGET, Value::Choice("max_unavailable".to_owned()), second.node, notes);
-        policy.state(PODS, Value::Integer(0), second.node, notes);
-        return Ok(policy);
-    }
-    if services(budget, directory).len() > 1 {
-        let text = "a disruption budget that several services share";
-        notes.push(Note { kind: NoteKind::Unknown, ..ignore(text, budget.node) });
-        return Ok(policy);
+        return Ok(without_evictions("this is a second budget for the same pods", second, notes));
     }
     let (kind, stated) =
         match ["maxUnavailable", "minAvailable"].map(|key| budget.node.at(&["spec", key])) {
             [Some(stated), None] => ("max_unavailable", stated),
             [None, Some(stated)] => ("min_available", stated),
-            [None, None] => return Ok(policy),
+            // The disruption controller then expects no pods, and allows no disruption.
+            [None, None] => {
+                return Ok(without_evictions("this budget states no amount", budget, notes));
+            }
             [Some(_), Some(second)] => {
                 return Err(second.error(
                     "this budget has both `maxUnavailable` and `minAvailable`",
@@ -77,8 +70,26 @@ pub(super) fn read(
                 ));
             }
         };
+    if services(budget, directory).len() > 1 {
+        let text = "a disruption budget that several services share";
+        notes.push(Note { kind: NoteKind::Unknown, ..ignore(text, budget.node) });
+        return Ok(policy);
+    }
+
     let (key, amount) = read_amount(stated, [PERCENT, PODS])?;
     policy.state(BUDGET, Value::Choice(kind.to_owned()), stated, notes);
     policy.state(if amount == 0 { PODS } else { key }, Value::Integer(amount), stated, notes);
     Ok(policy)
+}
+
+fn without_evictions(reason: &str, budget: &Object<'_>, notes: &mut Vec<Note>) -> Policy {
+    notes.push(note(
+        NoteKind::Inferred,
+        format!("no pod can be evicted, since {reason}"),
+        budget.node,
+    ));
+    let mut policy = Policy::default();
+    policy.state(BUDGET, Value::Choice("max_unavailable".to_owned()), budget.node, notes);
+    policy.state(PODS, Value::Integer(0), budget.node, notes);
+    policy
 }
