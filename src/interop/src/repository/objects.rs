@@ -56,6 +56,8 @@ pub(super) fn scalars_below<'a>(node: Node<'a>, keys: &[&str]) -> Vec<&'a str> {
 #[derive(Clone, Debug)]
 pub(super) struct Leaf {
     pub(super) path: Vec<String>,
+    /// The names of the items on that path, such as that of a container.
+    pub(super) item_names: Vec<String>,
     pub(super) text: String,
     pub(super) place: Place,
 }
@@ -69,15 +71,19 @@ impl Leaf {
 /// The scalars at any depth.
 pub(super) fn leaves(node: Node<'_>) -> Vec<Leaf> {
     let mut found = Vec::new();
-    let mut pending = vec![(Vec::new(), node)];
-    while let Some((path, node)) = pending.pop() {
-        let items = node.items().enumerate().map(|(index, item)| (index.to_string(), item));
-        for (step, child) in node.entries().map(|(key, value)| (key.to_owned(), value)).chain(items)
-        {
-            pending.push(([&path[..], &[step]].concat(), child));
+    let mut pending = vec![(Vec::new(), Vec::new(), node)];
+    while let Some((path, item_names, node)) = pending.pop() {
+        for (key, value) in node.entries() {
+            pending.push(([&path[..], &[key.to_owned()]].concat(), item_names.clone(), value));
+        }
+        for (index, item) in node.items().enumerate() {
+            let mut names = item_names.clone();
+            names.extend(item.get("name").and_then(Node::as_str).map(str::to_owned));
+            pending.push(([&path[..], &[index.to_string()]].concat(), names, item));
         }
         found.extend(node.as_str().map(|text| Leaf {
             path,
+            item_names,
             text: text.to_owned(),
             place: node.place(),
         }));

@@ -84,14 +84,24 @@ impl Origins {
             let counts = stated.iter().filter_map(|root| replica_count(*root, own_name));
             let known = Vec::from_iter(counts.chain(versions.into_iter().flat_map(leaves)));
             for field in leaves(object) {
-                if let Some(origin) =
-                    known.iter().find(|leaf| leaf.text == field.text && keys(leaf).eq(keys(&field)))
-                {
+                if let Some(origin) = origin_among(&known, &field) {
                     self.0.insert(field.place, origin.place.clone());
                 }
             }
         }
     }
+}
+
+/// The leaf that states a rendered field, in the first file that has one.
+fn origin_among<'a>(known: &'a [Leaf], field: &Leaf) -> Option<&'a Leaf> {
+    let mut equal = known.iter().filter(|leaf| {
+        leaf.text == field.text && leaf.item_names == field.item_names && keys(leaf).eq(keys(field))
+    });
+    let first = equal.clone().next()?;
+    // Only their positions tell items without names apart.
+    equal
+        .find(|leaf| leaf.place.file == first.place.file && leaf.path == field.path)
+        .or(Some(first))
 }
 
 /// A patch has the items of a list at other positions.
@@ -107,7 +117,30 @@ fn replica_count(kustomization: Node<'_>, workload: &str) -> Option<Leaf> {
         .get("count")?;
     Some(Leaf {
         path: vec!["spec".to_owned(), "replicas".to_owned()],
+        item_names: Vec::new(),
         text: count.as_str()?.to_owned(),
         place: count.place(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn equal_fields_of_two_containers_or_two_routes_keep_their_own_lines() {
+        let source = |name: &str, [first, second]: [&str; 2]| Source {
+            name: name.to_owned(),
+            text: format!(
+                "kind: A\nmetadata: {{name: a}}\ncontainers:\n- name: {first}\n  limit: 2\n\
+                 - name: {second}\n  limit: 2\nroutes:\n- timeout: 1s\n- timeout: 1s\n"
+            ),
+        };
+        let mut origins = Origins::default();
+        origins.add_overlay(&source("out", ["logs", "main"]), &[source("in", ["main", "logs"])]);
+        for (rendered, stated) in [(5, "in:7"), (7, "in:5"), (9, "in:9"), (10, "in:10")] {
+            let place = Place { file: "out".to_owned(), line: Some(rendered) };
+            assert_eq!(origins.of(&place).to_string(), stated);
+        }
+    }
 }
