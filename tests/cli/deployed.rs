@@ -4,12 +4,16 @@ use serde_json::{Value, json};
 
 use super::Bench;
 use super::export::{hms, read};
-use super::repositories::{app, model, offers, with_files};
+use super::repositories::{app, model, offers, recommend, with_files};
 
 const CHART: &str = "apiVersion: v2\nname: base\nversion: 1.0.0\n";
 const ARGO: &str = "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {name: web}\n\
     spec:\n  destination: {namespace: shop}\n  source:\n    path: chart\n    helm:\n      \
     valueFiles: [../sizes/large.yaml]\n";
+
+const REMOTE: &str = "apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\n\
+    metadata: {name: till, namespace: shop}\nspec: {chartRef: {kind: OCIRepository, name: till}}\n";
+const KUBECTL: &str = "kubectl get all,pdb,ing,cm -o yaml";
 
 /// A chart whose workload has the name of its release, and one replica by default.
 fn with_chart(more: &[(&str, &str)]) -> Bench {
@@ -146,4 +150,79 @@ fn values_outside_the_repository_are_not_read() {
     );
     let bench = with_chart(&[("helmfile.yaml", &helmfile), (".git/HEAD", "")]);
     assert_eq!(model(&bench, "import ."), "web 6");
+}
+
+#[test]
+fn the_first_lines_of_an_import_name_a_kustomization_with_which_flux_changes_the_files() {
+    for (more, is_named) in [
+        ("patches: [{patch: a}]", true),
+        ("components: [../large]", true),
+        ("postBuild: {substitute: {a: b}}", true),
+        ("patches: []", false),
+    ] {
+        let flux = format!(
+            "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\n\
+             metadata: {{name: live}}\nspec: {{path: ./web, {more}}}\n"
+        );
+        let bench = with_files(&[
+            ("sync.yaml", &flux),
+            ("web/a.yaml", &app("web", "shop", 1, "localhost")),
+        ]);
+        let ended = hms(&bench, "import .");
+        for part in ["the Kustomization live", KUBECTL] {
+            assert_eq!(ended.ok().contains(part), is_named, "{}", ended.stdout);
+        }
+    }
+}
+
+#[test]
+fn the_controllers_of_flux_do_not_stand_in_for_the_releases_that_they_deploy() {
+    let flux = app("helm-controller", "gitops", 1, "localhost").replace("example/", "fluxcd/");
+    let bench = with_files(&[("flux.yaml", &flux), ("till.yaml", REMOTE)]);
+    hms(&bench, "import .")
+        .fails(2, &["1 release: till", &format!("{KUBECTL} -n shop | hms import -")]);
+    assert_eq!(model(&bench, "import flux.yaml"), "helm-controller 1");
+
+    bench.write("till.yaml", &REMOTE.replace("namespace: shop", "namespace: 'a; b'"));
+    hms(&bench, "import .").fails(2, &["-n NAMESPACE |"]);
+}
+
+#[test]
+fn a_choice_names_the_releases_that_it_lacks() {
+    let bench = with_files(&[
+        ("a.yaml", &app("banner", "shop", 1, "localhost")),
+        ("b.yaml", &app("wiki", "office", 1, "localhost")),
+        ("till.yaml", REMOTE),
+    ]);
+    hms(&bench, "import .")
+        .fails(2, &["banner; it lacks 1 release: till", "wiki\n", KUBECTL, "helm template"]);
+}
+
+#[test]
+#[ignore = "needs helm"]
+fn the_chart_of_an_application_set_joins_only_the_namespace_into_which_it_goes() {
+    let set = "apiVersion: argoproj.io/v1alpha1\nkind: ApplicationSet\nmetadata: {name: trials}\n\
+        spec: {template: {spec: {source: {path: chart}, destination: {namespace: shop}}}}\n";
+    let bench = with_chart(&[("set.yaml", set), ("web.yaml", &app("web", "shop", 2, "base"))]);
+    assert_eq!(model(&bench, "import ."), "base 1, web 2");
+    bench.write("set.yaml", &set.replace("shop", "'trial-{{branch}}'"));
+    let mut models = offers(&bench, "the ApplicationSet trials");
+    models.sort();
+    assert_eq!(models, ["base 1", "web 2"]);
+}
+
+#[test]
+#[ignore = "needs helm"]
+fn a_patch_spares_the_values_that_another_environment_reads() {
+    let bench =
+        with_chart(&[("dev/a.yaml", ARGO), ("prod/a.yaml", &ARGO.replace("sizes", "prod"))]);
+    bench.write("dev/door.yaml", &app("door", "shop", 2, "web"));
+    recommend(&bench, "dev", "web");
+    let export = "export evolved --to istio --patch dev";
+    assert!(hms(&bench, export).ok().contains("+pods: 9"));
+
+    bench.write("prod/a.yaml", ARGO);
+    let ended = hms(&bench, export);
+    assert!(!ended.ok().contains("+pods") && ended.stdout.contains("spec.replicas: 9"));
+    assert!(ended.stderr.contains("prod/a.yaml may use it too"), "{}", ended.stderr);
 }

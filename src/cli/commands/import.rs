@@ -14,7 +14,8 @@ use crate::{interrupt, model_check, output};
 
 const EXAMPLES: &str = "\
 Examples:
-  hms import .                                               a repository; lists its environments
+  kubectl get all,pdb,ing,cm -o yaml | hms import - traces.json --out my.toml
+  helm template shop repo/shop -f prod.yaml | hms import - --out my.toml
   hms import overlays/prod --out my.toml                     rendered by your kustomize or kubectl
   hms import chart/ values-prod.yaml --out my.toml           rendered by your helm
   hms import traces.json k8s/ --out my.toml

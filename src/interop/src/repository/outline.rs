@@ -63,6 +63,8 @@ pub struct Outline {
     pub claims: BTreeMap<String, Option<Data>>,
     /// Its workloads, or the backends of a proxy.
     pub services: BTreeSet<String>,
+    /// Those of its workloads that are part of Flux or Argo CD.
+    pub deployers: BTreeSet<String>,
     /// The names by which other files can refer to it.
     pub names: BTreeSet<String>,
     /// The words by which it may refer to other files.
@@ -127,10 +129,21 @@ impl Outline {
         self.members.keys().filter(|name| !name.is_empty()).count() > 1
     }
 
+    /// The namespaces that its workloads state.
+    pub fn namespaces(&self) -> impl Iterator<Item = &String> {
+        let stated = self
+            .members
+            .iter()
+            .filter(|(name, members)| !name.is_empty() && !members.workloads.is_empty());
+        stated.map(|(name, _)| name)
+    }
+
     fn add_object(&mut self, object: Node<'_>) {
         let kind = kind(object);
         let name = name(object);
-        if kind.ends_with(UNCHOSEN) || name.ends_with(UNCHOSEN) {
+        let is_revision =
+            kind == "ReplicaSet" && object.at(&["metadata", "ownerReferences"]).is_some();
+        if is_revision || kind.ends_with(UNCHOSEN) || name.ends_with(UNCHOSEN) {
             return;
         }
         let own = if kind == "Namespace" { name } else { namespace(object).unwrap_or("") };
@@ -138,6 +151,7 @@ impl Outline {
         if is_workload(object) {
             members.workloads.insert(name.to_owned());
             self.services.insert(name.to_owned());
+            self.deployers.extend(is_deployer(object).then(|| name.to_owned()));
             // A Rollout may have the name of the Deployment that it refers to.
             let is_whole = object.at(&["spec", "workloadRef"]).is_none();
             self.claims
@@ -208,6 +222,12 @@ impl Outline {
             }
         }
     }
+}
+
+fn is_deployer(workload: Node<'_>) -> bool {
+    let whole = workload.at(&["metadata", "labels", "app.kubernetes.io/part-of"]);
+    matches!(whole.and_then(Node::as_str), Some("flux" | "argocd"))
+        || scalars_below(workload, &["image"]).iter().any(|image| image.contains("fluxcd/"))
 }
 
 fn labels(map: Option<Node<'_>>) -> impl Iterator<Item = String> {

@@ -8,6 +8,9 @@ use super::values::Values;
 use crate::document::{Document, Node};
 use crate::source::{Place, Source};
 
+/// The group of Flux's Kustomization, which is not that of Kustomize's own file.
+const FLUX_KUSTOMIZE: &str = "kustomize.toolkit.fluxcd.io";
+
 /// Where a release gets values from.
 #[derive(Clone, Debug)]
 pub enum Layer {
@@ -40,6 +43,8 @@ pub struct Declaration {
     pub chart: Option<String>,
     /// Later ones win.
     pub layers: Vec<Layer>,
+    /// Whether only a controller can tell what it deploys. Its `chart` may then be a folder of charts.
+    pub needs_controller: bool,
 }
 
 fn text<'a>(node: Node<'a>, path: &[&str]) -> Option<&'a str> {
@@ -70,10 +75,11 @@ fn parameter(entry: Node<'_>) -> Layer {
 
 /// The releases of Argo CD and Flux in some manifests. Their ConfigMaps may also be in `neighbours`.
 pub fn in_manifests(sources: &[Source], neighbours: &dyn Fn() -> Vec<Source>) -> Vec<Declaration> {
-    if !sources
-        .iter()
-        .any(|source| ["argoproj.io/", "HelmRelease"].iter().any(|sign| source.text.contains(sign)))
-    {
+    if !sources.iter().any(|source| {
+        ["argoproj.io/", "HelmRelease", FLUX_KUSTOMIZE]
+            .iter()
+            .any(|sign| source.text.contains(sign))
+    }) {
         return Vec::new();
     }
     // A reader says what is wrong with a file.
@@ -93,18 +99,47 @@ pub fn in_manifests(sources: &[Source], neighbours: &dyn Fn() -> Vec<Source>) ->
                     list(object, &["spec", "sources"]).chain(object.at(&["spec", "source"]));
                 found.extend(sources.filter_map(|source| of_argo(object, source)));
             }
-            (Some("argoproj.io"), "ApplicationSet") => found.push(Declaration {
-                place: object.place(),
-                name: format!("the ApplicationSet {}", name(object)),
-                namespace: None,
-                chart: None,
-                layers: Vec::new(),
-            }),
+            (Some("argoproj.io"), "ApplicationSet") => found.push(of_application_set(object)),
+            (Some(FLUX_KUSTOMIZE), "Kustomization") => found.extend(of_flux_kustomization(object)),
             (_, "HelmRelease") => found.push(of_flux(object, &all)),
             _ => {}
         }
     }
     found
+}
+
+fn of_application_set(set: Node<'_>) -> Declaration {
+    let spec = set.at(&["spec", "template", "spec"]).unwrap_or(set);
+    let mut sources = list(spec, &["sources"]).chain(spec.get("source"));
+    let path = sources.find_map(|source| text(source, &["path"])).unwrap_or("");
+    let literal: String =
+        path.split_inclusive('/').take_while(|step| !step.contains("{{")).collect();
+    Declaration {
+        place: set.place(),
+        name: format!("the ApplicationSet {}", name(set)),
+        namespace: text(spec, &["destination", "namespace"]).map(str::to_owned),
+        chart: (!literal.is_empty()).then_some(literal),
+        layers: Vec::new(),
+        needs_controller: true,
+    }
+}
+
+/// `None` if Flux applies the files as they are.
+fn of_flux_kustomization(object: Node<'_>) -> Option<Declaration> {
+    let keys = ["patches", "patchesStrategicMerge", "patchesJson6902", "components", "postBuild"];
+    let key = keys.into_iter().find(|key| {
+        object
+            .at(&["spec", key])
+            .is_some_and(|value| value.items().count() + value.entries().count() > 0)
+    })?;
+    Some(Declaration {
+        place: object.place(),
+        name: format!("the Kustomization {} (Flux changes its files by `{key}`)", name(object)),
+        namespace: text(object, &["spec", "targetNamespace"]).map(str::to_owned),
+        chart: None,
+        layers: Vec::new(),
+        needs_controller: true,
+    })
 }
 
 fn of_argo(application: Node<'_>, source: Node<'_>) -> Option<Declaration> {
@@ -138,6 +173,7 @@ fn of_argo(application: Node<'_>, source: Node<'_>) -> Option<Declaration> {
         namespace: text(application, &["spec", "destination", "namespace"]).map(str::to_owned),
         chart: chart.map(str::to_owned),
         layers,
+        needs_controller: false,
     })
 }
 
@@ -176,6 +212,7 @@ fn of_flux(release: Node<'_>, all: &[Node<'_>]) -> Declaration {
             .filter(|_| is_in_git)
             .map(str::to_owned),
         layers,
+        needs_controller: false,
     }
 }
 
@@ -219,5 +256,6 @@ fn of_helmfile(release: Node<'_>) -> Option<Declaration> {
         namespace: release.get("namespace").and_then(|name| name.text().ok()).map(str::to_owned),
         chart: Some(release.get("chart")?.text().ok()?.to_owned()),
         layers,
+        needs_controller: false,
     })
 }

@@ -12,6 +12,7 @@
 
 mod paths;
 mod rendered;
+mod sharing;
 
 use std::path::{Path, PathBuf};
 

@@ -11,9 +11,10 @@ use hms_interop::repository::{changes, kustomization, namespaces, values};
 use hms_interop::settings::Export;
 use hms_interop::source::Source;
 
+use super::sharing;
 use crate::Stop;
 use crate::import::files::{bad, read_source};
-use crate::import::layout::{canonical, folder_of};
+use crate::import::layout::{canonical, folder_of, relative};
 use crate::import::parts::{Origin, Part};
 use crate::import::release::Release;
 use crate::import::render::{Overlay, Renderer};
@@ -26,11 +27,21 @@ pub(super) fn carry_back(
     stop: Stop<'_>,
 ) -> Result<String, BadInput> {
     let releases = Vec::from_iter(parts.iter().flat_map(|part| &part.releases));
-    let mut patched = Vec::from_iter(releases.iter().copied().cloned());
+    let mut patched = Vec::new();
     let mut values_files = Vec::new();
-    for release in &mut patched {
-        values_files.extend(patch_values(release, &releases, &export.files, stop)?);
+    for part in parts {
+        for release in &part.releases {
+            let mut changed = release.clone();
+            match patch_values(&mut changed, &releases, &export.files, stop)? {
+                Some(file) if may_edit(&file.name, release, part, export) => {
+                    values_files.push(file);
+                    patched.push(changed);
+                }
+                Some(_) | None => patched.push(release.clone()),
+            }
+        }
     }
+
     let mut comments = String::new();
     for file in std::mem::take(&mut export.files) {
         let Some(before) = file.before.as_deref().map(namespaces::restore) else {
@@ -82,8 +93,32 @@ pub(super) fn carry_back(
     Ok(comments)
 }
 
+/// Whether a file of values is for this environment alone, or the user has chosen it. A remark says
+/// who else reads it.
+fn may_edit(file: &str, release: &Release, part: &Part, export: &mut Export) -> bool {
+    let name = file.escape_debug();
+    if !release.is_declared {
+        if release.layers.len() == 1 {
+            export.remark(format!(
+                "{name} has the defaults of every installation. To change only one, name its values after the chart."
+            ));
+        }
+        return true;
+    }
+
+    let Some(reader) = sharing::other_reader(Path::new(file), part, &release.folder) else {
+        return true;
+    };
+    let reader = relative(&reader, Path::new(".")).display().to_string();
+    export.remark(format!(
+        "{name} stays as it is, since {} may use it too. Set the values for this release alone.",
+        reader.escape_debug()
+    ));
+    false
+}
+
 /// Sets those values in the last file of a release with which Helm renders wanted changes and no
-/// others. A file that other releases may use stays as it is.
+/// others. A file that several of these releases use stays as it is.
 fn patch_values(
     release: &mut Release,
     all: &[&Release],

@@ -20,6 +20,7 @@ use hms_machine::sort::SharedSort;
 
 use super::layout::{self, folder_of};
 use super::parts::Part;
+use super::unrendered::Unrendered;
 
 /// Parts, by their indices.
 pub(super) type Set = BTreeSet<usize>;
@@ -84,7 +85,9 @@ fn rivals(parts: &[Part]) -> Vec<Set> {
     let manifests = parts.iter().filter(|part| !part.outline.images.is_empty());
     let workloads = manifests.flat_map(|part| &part.outline.services).map(String::as_str).collect();
     let names = parts.iter().flat_map(|part| &part.outline.names).collect();
-    let signs = Vec::from_iter(parts.iter().map(|part| Signs::of(part, &workloads, &names)));
+    let unrendered: Vec<_> = parts.iter().flat_map(|part| &part.unknown_releases).collect();
+    let signs =
+        Vec::from_iter(parts.iter().map(|part| Signs::of(part, &workloads, &names, &unrendered)));
     for (index, ours) in signs.iter().enumerate() {
         if ours.environment.is_some() || ours.part.outline.is_proxy() || !ours.part.is_file() {
             let others =
@@ -118,10 +121,17 @@ struct Signs<'a> {
     /// Whether it is a proxy outside the cluster: Docker Compose runs it, or it leads to nothing
     /// that a manifest has.
     is_outside: bool,
+    /// The namespaces into which ApplicationSets install it, if it states none itself.
+    destinations: Vec<&'a String>,
 }
 
 impl<'a> Signs<'a> {
-    fn of(part: &'a Part, workloads: &BTreeSet<&str>, names: &BTreeSet<&String>) -> Signs<'a> {
+    fn of(
+        part: &'a Part,
+        workloads: &BTreeSet<&str>,
+        names: &BTreeSet<&String>,
+        unrendered: &[&'a Unrendered],
+    ) -> Signs<'a> {
         let mut folders = part.at.path.ancestors().skip(1).map(layout::file_name);
         let is_proxy = part.outline.is_proxy();
         let matters = is_proxy || !part.outline.claims.is_empty();
@@ -137,7 +147,18 @@ impl<'a> Signs<'a> {
             && !part.outline.services.is_empty()
             && (layout::is_mounted_by_compose(&part.at.path)
                 || (folder_of(&part.at.path) != part.at.root && !is_linked()));
+        let is_movable = !part.is_file()
+            && !part.outline.services.is_empty()
+            && part.outline.namespaces().next().is_none();
+        let installers = unrendered.iter().filter(|set| {
+            is_movable
+                && set
+                    .charts
+                    .as_ref()
+                    .is_some_and(|folder| layout::canonical(&part.at.path).starts_with(folder))
+        });
         Signs {
+            destinations: installers.filter_map(|set| set.namespace.as_ref()).collect(),
             part,
             owner,
             is_outside,
@@ -160,6 +181,13 @@ impl<'a> Signs<'a> {
         }
         let ours = &self.part.outline;
         let theirs = &other.part.outline;
+        // The chart for previews, say, has the same host names as production.
+        if !self.destinations.is_empty()
+            && theirs.namespaces().next().is_some()
+            && theirs.namespaces().all(|name| !self.destinations.contains(&name))
+        {
+            return true;
+        }
         if ours.is_proxy() && theirs.is_proxy() {
             // A baseline has the defaults of only one of these.
             if [ours.system, theirs.system] == [Some(System::Haproxy), Some(System::Nginx)]

@@ -36,7 +36,7 @@ fn has(list: &str, word: &str) -> bool {
     list.split(' ').any(|known| known.eq_ignore_ascii_case(word))
 }
 
-pub(super) fn file_name(path: &Path) -> &str {
+pub(crate) fn file_name(path: &Path) -> &str {
     path.file_name().and_then(|name| name.to_str()).unwrap_or("")
 }
 
@@ -50,7 +50,7 @@ pub(crate) fn canonical(path: &Path) -> PathBuf {
 }
 
 /// The way from a folder to a file, which need not exist.
-pub(super) fn relative(file: &Path, folder: &Path) -> PathBuf {
+pub(crate) fn relative(file: &Path, folder: &Path) -> PathBuf {
     let file = Path::new(".").join(file);
     let resolve =
         |above: &Path| Some(above.canonicalize().ok()?.join(file.strip_prefix(above).ok()?));
@@ -91,12 +91,12 @@ pub(super) fn suggests_settings(file: &Path) -> bool {
             .any(|prefix| name.starts_with(prefix))
 }
 
-pub(super) fn is_yaml(file: &Path) -> bool {
+pub(crate) fn is_yaml(file: &Path) -> bool {
     file.extension().is_some_and(|extension| extension == "yaml" || extension == "yml")
 }
 
 /// Whether a folder has dependencies, or the output of a build.
-pub(super) fn is_generated(folder: &Path) -> bool {
+pub(crate) fn is_generated(folder: &Path) -> bool {
     let is_beside = |names: &str| names.split(' ').any(|name| folder.with_file_name(name).exists());
     match file_name(folder) {
         "node_modules" | "site-packages" | "__pycache__" => true,
@@ -161,7 +161,7 @@ pub(super) fn kustomization_in(folder: &Path) -> Option<PathBuf> {
 }
 
 /// Whether a file has one of the names by which Helmfile finds it.
-pub(super) fn is_helmfile(file: &Path) -> bool {
+pub(crate) fn is_helmfile(file: &Path) -> bool {
     (file_name(file).starts_with("helmfile") || file_name(folder_of(file)) == "helmfile.d")
         && (is_yaml(file) || file_name(file).ends_with(".gotmpl"))
 }

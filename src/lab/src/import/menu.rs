@@ -13,6 +13,7 @@ use super::environments::{self, Set};
 use super::files::{Found, Located, bad};
 use super::layout::{self, STDIN, folder_of};
 use super::parts::{Origin, Part};
+use super::unrendered::{RENDERERS, Unrendered, kubectl_get};
 use crate::Stop;
 
 /// The choices that stand before all else in a message.
@@ -42,6 +43,10 @@ pub(super) fn summary(names: &BTreeSet<String>, noun: &str) -> String {
     format!("{}{colon}{}", counted(names.len(), noun), shown.join(", "))
 }
 
+fn summary_of_releases(releases: &[&Unrendered]) -> String {
+    summary(&releases.iter().map(|release| release.name.clone()).collect(), "release")
+}
+
 /// One system that the user can choose.
 #[derive(PartialEq)]
 pub(super) struct Choice {
@@ -65,16 +70,16 @@ pub(super) struct Menu<'a> {
 impl Menu<'_> {
     /// The manifests of production first, then the largest.
     pub(super) fn choices(&self) -> Vec<Choice> {
+        // Traces, or a scenario, already say which services are meant.
+        let is_decided = !self.request.namespaces.is_empty()
+            || self.request.has_model
+            || !self.found.traces.is_empty();
         let mut choices = Vec::new();
         for set in environments::find(self.parts) {
             let outlines = || set.iter().map(|index| &self.parts[*index].outline);
             let groups = namespaces::groups(outlines());
             let names = Vec::from_iter(groups.iter().flat_map(|group| &group.workloads));
             let is_ambiguous = BTreeSet::from_iter(&names).len() < names.len();
-            // Traces, or a scenario, already say which services are meant.
-            let is_decided = !self.request.namespaces.is_empty()
-                || self.request.has_model
-                || !self.found.traces.is_empty();
             if groups.len() < 2 || (is_decided && !is_ambiguous) {
                 let workloads =
                     outlines().flat_map(|outline| outline.services.iter().cloned()).collect();
@@ -90,6 +95,15 @@ impl Menu<'_> {
                     choices.push(choice);
                 }
             }
+        }
+        // Flux and Argo CD are not the system that they deploy.
+        if !is_decided && !self.unrendered().is_empty() {
+            let deployers =
+                self.parts.iter().flat_map(|part| part.outline.deployers.clone()).collect();
+            choices.retain(|choice| {
+                let has_routes_only = choice.group.workloads.is_empty();
+                has_routes_only || !choice.group.workloads.is_subset(&deployers)
+            });
         }
         choices.sort_by_cached_key(|choice| {
             let is_prod =
@@ -113,6 +127,10 @@ impl Menu<'_> {
             });
         first.extend(rest);
         first
+    }
+
+    fn unrendered(&self) -> Vec<&Unrendered> {
+        self.parts.iter().chain(self.broken).flat_map(|part| &part.unknown_releases).collect()
     }
 
     /// The two lines that offer a choice, or why its command would be refused.
@@ -144,11 +162,56 @@ impl Menu<'_> {
         let mut words = Vec::from_iter(paths.into_iter().map(word));
         words.extend(namespaces.iter().map(|name| format!("--namespace {}", quoted(name))));
         let command = (self.request.command)(&words.join(" ")).replace(char::is_control, "?");
-        Ok(format!("\n    # {}\n    {command}", summary(&group.workloads, "service")))
+
+        let mut content = summary(&group.workloads, "service");
+        let stated: BTreeSet<&String> = if namespaces.is_empty() {
+            set.iter().flat_map(|index| self.parts[*index].outline.namespaces()).collect()
+        } else {
+            namespaces.iter().collect()
+        };
+        let mut missing = self.unrendered();
+        missing
+            .retain(|release| release.namespace.as_ref().is_some_and(|name| stated.contains(name)));
+        if !missing.is_empty() {
+            content += &format!("; it lacks {}", summary_of_releases(&missing));
+        }
+        Ok(format!("\n    # {content}\n    {command}"))
     }
 
     /// The message, with what matters most in its first lines.
     pub(super) fn refusal(&self, choices: &[Choice]) -> BadInput {
+        let unrendered = self.unrendered();
+        if unrendered.is_empty() || self.request.has_model {
+            return self.list(choices, FIRST_CHOICES);
+        }
+
+        // No choice is complete, so the way to the deployed objects takes the room of one.
+        let missing = format!("HMS cannot render {}", summary_of_releases(&unrendered));
+        let fix = format!(
+            "import {RENDERERS}, or what is deployed:\n    {} | {}",
+            kubectl_get(&unrendered),
+            (self.request.command)(STDIN)
+        );
+        if choices.is_empty() && self.broken.is_empty() {
+            let cause = format!("the only workloads are those of Flux or Argo CD, and {missing}");
+            return bad(&self.named_paths(), &cause, &fix);
+        }
+        let list = self.list(choices, FIRST_CHOICES - 1);
+        BadInput {
+            cause: format!("{}\n  {missing}", list.cause),
+            fix: format!("{fix}\n  or {}", list.fix),
+            place: list.place,
+        }
+    }
+
+    fn named_paths(&self) -> String {
+        let paths: Vec<_> =
+            self.request.paths.iter().map(|path| path.display().to_string()).collect();
+        paths.join(" ")
+    }
+
+    /// Lists the choices, with `leading` of them before the remarks on other files.
+    fn list(&self, choices: &[Choice], leading: usize) -> BadInput {
         let mut errors = Vec::from_iter(self.broken.iter().filter_map(|part| part.error.clone()));
         // A review needs every workload of its model.
         let is_review = self.request.has_model && self.request.target.is_none();
@@ -167,15 +230,14 @@ impl Menu<'_> {
         if offers.is_empty() && !errors.is_empty() {
             return errors.remove(0);
         }
-        let later = offers.split_off(offers.len().min(FIRST_CHOICES));
+        let later = offers.split_off(offers.len().min(leading));
         let mut refusal = if has_no_choice {
             let first = errors.remove(0);
             BadInput { fix: format!("{}\n  or go on without it:", first.fix), ..first }
         } else {
-            let paths = self.request.paths.iter().map(|path| path.display().to_string());
             let cause = "there are several environments or namespaces, and a model covers only one";
             bad(
-                &Vec::from_iter(paths).join(" "),
+                &self.named_paths(),
                 cause,
                 "choose one, or name the paths and namespaces of yours:",
             )

@@ -13,6 +13,7 @@ pub(crate) mod parts;
 pub(crate) mod release;
 pub(crate) mod render;
 pub(crate) mod selection;
+mod unrendered;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

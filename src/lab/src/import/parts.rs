@@ -19,6 +19,7 @@ use super::files::{Found, Located, bad, read_source};
 use super::layout::{self, CHART, canonical, file_name, folder_of};
 use super::release::{Release, find_folder};
 use super::render::{Overlay, Renderer};
+use super::unrendered::Unrendered;
 
 /// Most overlays and charts of one import. Each takes about 0.1 s.
 const RENDERINGS_MAX: usize = 300;
@@ -42,8 +43,8 @@ pub(crate) struct Part {
     pub(super) outline: Outline,
     /// Those whose output is among the sources.
     pub(crate) releases: Vec<Release>,
-    /// The names of the releases that it declares, and that HMS cannot render.
-    pub(super) unknown_releases: Vec<String>,
+    /// The releases that it declares, and that HMS cannot render.
+    pub(super) unknown_releases: Vec<Unrendered>,
     /// Why it cannot be imported.
     pub(super) error: Option<BadInput>,
 }
@@ -86,7 +87,8 @@ impl Part {
         let file = self.at.path.clone();
         let declarations = if layout::is_helmfile(&file) {
             read_source(&file).ok().as_ref().and_then(in_helmfile).unwrap_or_else(|| {
-                self.unknown_releases.push(format!("those of {}", file.display()));
+                let name = format!("those of {}", file.display());
+                self.unknown_releases.push(Unrendered { name, ..Unrendered::default() });
                 Vec::new()
             })
         } else {
@@ -99,9 +101,16 @@ impl Part {
         let mut failure = None;
         for declaration in declarations {
             let name = declaration.name.clone();
+            let namespace = declaration.namespace.clone();
+            let unrendered = |name| Unrendered { name, namespace: namespace.clone(), charts: None };
             let folders = declaration.chart.as_ref().and_then(|path| find_folder(&file, path));
+            if declaration.needs_controller {
+                let charts = folders.map(|[_, folder]| canonical(&folder));
+                self.unknown_releases.push(Unrendered { charts, ..unrendered(name) });
+                continue;
+            }
             let Some([base, folder]) = folders.filter(|_| charts.len() < RENDERINGS_MAX) else {
-                self.unknown_releases.push(name);
+                self.unknown_releases.push(unrendered(name));
                 continue;
             };
             if !folder.join(CHART).is_file()
@@ -109,7 +118,8 @@ impl Part {
                     matches!(layer, hms_interop::repository::releases::Layer::Unknown(_))
                 })
             {
-                self.unknown_releases.push(format!("{name} (Argo CD overrides its files)"));
+                self.unknown_releases
+                    .push(unrendered(format!("{name} (Argo CD overrides its files)")));
             }
             // Other folders are found by themselves, and a chart of applications may list itself.
             if !folder.join(CHART).is_file() || canonical(&folder.join(CHART)) == canonical(&file) {
@@ -120,7 +130,7 @@ impl Part {
                 .and_then(|release| renderer.release(release))
             {
                 Err(error) => {
-                    self.unknown_releases.push(format!("{name} ({})", error.cause));
+                    self.unknown_releases.push(unrendered(format!("{name} ({})", error.cause)));
                     failure.get_or_insert(error);
                 }
                 rendered => self.add(rendered),
@@ -152,6 +162,11 @@ impl Part {
                 origins.add_template(rendered, &template, &release.layers);
             }
         }
+    }
+
+    /// Its file, kustomization or `Chart.yaml`.
+    pub(crate) fn path(&self) -> &Path {
+        &self.at.path
     }
 
     pub(super) fn is_file(&self) -> bool {

@@ -22,7 +22,7 @@ const DEPTH_MAX: usize = 6;
 /// One installation of a chart.
 #[derive(Clone, Debug)]
 pub(crate) struct Release {
-    pub(super) folder: PathBuf,
+    pub(crate) folder: PathBuf,
     pub(super) name: String,
     pub(super) namespace: Option<String>,
     /// The chart's defaults, and then what overrides them.

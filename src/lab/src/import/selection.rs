@@ -23,6 +23,7 @@ use super::menu::{Menu, TryOut, summary};
 use super::parts::{self, Origin, Part};
 use super::release::Release;
 use super::render::Renderer;
+use super::unrendered::{self, RENDERERS, kubectl_get};
 
 /// The settings of one system.
 #[derive(Debug, Default)]
@@ -108,9 +109,10 @@ impl Selection {
                 self.notes.extend(release.notes.iter().filter(|_| is_chosen).cloned());
             }
         }
-        let unknown = self.parts.iter().flat_map(|part| &part.unknown_releases);
-        let heading = "releases that HMS cannot render; pipe their manifests to `hms import -`";
-        self.notes.extend(Note::listing(NoteKind::Unknown, heading, unknown));
+
+        // A summary has room for few notes, and a missing release matters most.
+        let unknown: Vec<_> = self.parts.iter().flat_map(|part| &part.unknown_releases).collect();
+        self.notes.splice(..0, unrendered::notes(&unknown));
     }
 
     /// Where the rendered lines come from.
@@ -303,6 +305,10 @@ pub(super) fn check_has_services(
         cause +=
             &format!("\n  not read: {:.NOTE_LENGTH$}", note.text.replace(char::is_control, " "));
     }
-    let fix = "add traces, manifests with workloads, or the settings of a proxy with backends";
-    Err(bad(&path.display().to_string(), &cause, fix))
+    let fix = format!(
+        "add traces, manifests with workloads, or the settings of a proxy with backends\n  \
+         for manifests, import `{}`, or {RENDERERS}",
+        kubectl_get(&[])
+    );
+    Err(bad(&path.display().to_string(), &cause, &fix))
 }
