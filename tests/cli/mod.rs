@@ -6,6 +6,7 @@ mod advise;
 mod bench;
 mod bookshop;
 mod changes;
+mod cluster;
 mod compare;
 mod conformance;
 mod consensus;

@@ -2,6 +2,7 @@
 
 use super::Bench;
 use super::export::{hms, read};
+use super::repositories::{app, with_files};
 
 const WEB: &str = "apiVersion: apps/v1
 kind: Deployment
@@ -59,4 +60,56 @@ fn an_override_of_a_missing_autoscaler_is_rejected() {
     bench
         .write("my.toml", "extends = 'istio'\n[[override]]\nservice = 'api'\nautoscaler.max = 5\n");
     hms(&bench, "run rolling-update --stack my.toml").fails(2, &["my.toml:4", "no autoscaler"]);
+}
+
+/// `web`, which users call, and `sweeper`, which nobody calls, with this in place of their probes.
+fn imported_without_probes(line: &str) -> Bench {
+    let text = app("web", "shop", 3, "localhost")
+        .replace("  selector", "  type: NodePort\n  selector")
+        + &app("sweeper", "shop", 3, "localhost");
+    let text = text
+        .replace(", sidecar.istio.io/inject: 'true'", "")
+        .replace("readinessProbe: {httpGet: {port: 80}}", line);
+    let bench = with_files(&[("a.yaml", &text)]);
+    hms(&bench, "import a.yaml --out my.toml").ok();
+    bench
+}
+
+const PORT: &str = "ports: [{containerPort: 80}]";
+
+#[test]
+fn a_search_adds_a_readiness_probe_only_where_requests_arrive() {
+    let bench = imported_without_probes(PORT);
+    let options = "--trials 60 --no-stress --set episodes={release=1} --set load[0].arrivals=3/s";
+    let found =
+        hms(&bench, &format!("evolve my.toml --out evolved --genes probes.readiness {options}"));
+    assert!(!found.ok().contains("No readiness probe") && !found.stdout.contains("sweeper"));
+    let patch = hms(&bench, "export evolved --to kubernetes --patch a.yaml");
+    assert_eq!(patch.ok().matches("tcpSocket").count(), 1, "{}", patch.stdout);
+}
+
+#[test]
+fn a_readiness_probe_is_a_gene_only_with_an_endpoint() {
+    for (line, is_gene) in [(PORT, true), ("livenessProbe: {grpc: {port: 80}}", true), ("", false)]
+    {
+        let plan = hms(&imported_without_probes(line), "evolve my.toml --dry-run --json");
+        assert_eq!(plan.ok().contains("\"probes.readiness\""), is_gene, "{line}: {}", plan.stdout);
+    }
+}
+
+#[test]
+fn a_new_probe_notices_a_hang_only_if_it_sends_a_request() {
+    let bench = imported_without_probes(PORT);
+    let hang = "fault=[{kind='hang',at='10s',target={service='web',replica=0}}]";
+    let options = "--set episodes= --set run.duration=300s --set load[0].arrivals=5/s";
+    for (handler, lasts) in [("tcpSocket", true), ("httpGet", false)] {
+        let probe = format!("{PORT}\n        readinessProbe: {{{handler}: {{port: 80}}}}");
+        bench.write("b.yaml", &read(&bench, "a.yaml").replace(PORT, &probe));
+        let run = hms(
+            &bench,
+            &format!("run my.toml --with b.yaml --out {handler} --json {options} --set {hang}"),
+        );
+        let rate = run.json()["objectives"]["client_loss"]["value"].as_f64().unwrap();
+        assert!(if lasts { rate > 0.2 } else { rate < 0.1 }, "{handler}: {rate}");
+    }
 }

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use hms_inputs::Inputs;
-use hms_machine::Duration;
-use hms_scenario::model::Fixed;
+use hms_machine::{Duration, ServiceId};
+use hms_scenario::model::{Fixed, Scenario};
 use hms_settings::{Key, System};
 use hms_stack::Value::{self, Integer, Real, Switch};
 use hms_trial::settings::{Scope, adds_blockage, effective, with_setting};
@@ -100,13 +100,25 @@ fn lacks_readiness_probe(model: &Inputs, service: &str) -> bool {
     model.stack().probes.enabled && probe == Some(Switch(false))
 }
 
+/// The services on which some request depends. No figure of users tests a change of any other.
+pub fn served(scenario: &Scenario) -> BTreeSet<ServiceId> {
+    let mut served = BTreeSet::new();
+    let mut pending: Vec<ServiceId> = scenario.loads.iter().map(|load| load.service).collect();
+    while let Some(id) = pending.pop() {
+        if served.insert(id) {
+            let service = &scenario.services[id.index()];
+            pending.extend(service.calls().map(|call| call.service));
+            pending.extend(service.needs.iter().chain(&service.readiness_needs));
+        }
+    }
+    served
+}
+
 /// Names the services that get requests and have no readiness probe. That needs no simulation.
 pub fn advice_on_probes(model: &Inputs) -> Option<String> {
     const NAMES_SHOWN: usize = 4;
     let scenario = model.scenario();
-    let callees =
-        scenario.services.iter().flat_map(|service| service.calls()).map(|call| call.service);
-    let served = BTreeSet::from_iter(scenario.loads.iter().map(|load| load.service).chain(callees));
+    let served = served(scenario);
     let services = served.iter().map(|id| &scenario.services[id.index()]);
     let lacking =
         services.filter(|service| !service.external && lacks_readiness_probe(model, &service.name));

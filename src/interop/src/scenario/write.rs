@@ -152,6 +152,12 @@ fn write_server(out: &mut Toml, service: &Service, plan: &ServicePlan<'_>) {
     }
     if plan.declared.is_some_and(|declared| declared.checks_only_connect) {
         out.set_with("health", quoted("connect"), "read");
+    } else if plan
+        .declared
+        .and_then(|declared| declared.pods.as_ref())
+        .is_some_and(|pods| pods.new_probe_only_connects)
+    {
+        out.set_with("health", quoted("connect"), "inferred: the files show only a port to probe");
     }
     if let Some(source) = why_balanced(service, plan) {
         out.set_with("max_connection_age", quoted("0s"), source);

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::kubernetes::{self, Manifests};
+use super::kubernetes::{self, Manifests, cluster};
 use super::{System, SystemSettings, names, system_of};
 use crate::document::Node;
 use crate::error::BadInput;
@@ -14,6 +14,19 @@ use crate::source::{Place, Source};
 /// Readers look into these for names and protocols, and do not model what else they do.
 const OPAQUE: [&str; 9] =
     ["annotations", "args", "command", "data", "env", "envFrom", "image", "labels", "requests"];
+/// Below these, a deployment can put a credential under any name, or a name with the hash of one.
+const PRIVATE: [&str; 10] = [
+    "annotations",
+    "args",
+    "binaryData",
+    "command",
+    "data",
+    "env",
+    "envFrom",
+    "httpHeaders",
+    "imagePullSecrets",
+    "secret",
+];
 /// Lists whose order means nothing, and whose items have names.
 const NAMED: [&str; 5] = ["containers", "env", "ports", "volumeMounts", "volumes"];
 /// Ends of the paths whose values name something, and are no credentials.
@@ -43,10 +56,54 @@ pub struct Object {
     pub subjects: BTreeSet<String>,
     /// What it states.
     pub fields: Vec<Field>,
+    /// Whether an API server has printed it.
+    pub is_of_cluster: bool,
+    /// Whether that cluster has also made it, as it makes the pods of a Deployment.
+    pub is_generated: bool,
+}
+
+/// Who decides the value of a field.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    serde::Serialize,
+    serde::Deserialize,
+)]
+#[serde(rename_all = "snake_case")]
+pub enum Author {
+    /// Only a file can have stated it.
+    #[default]
+    User,
+    /// A cluster has this value also if no file states it.
+    Default,
+    /// A cluster writes it, whatever the files state.
+    Cluster,
+}
+
+impl Author {
+    /// Whether it is [`Author::User`].
+    pub fn is_user(&self) -> bool {
+        *self == Author::User
+    }
+}
+
+/// What holds for a value and for all below it.
+#[derive(Clone, Copy, Default)]
+struct Context {
+    is_modelled: bool,
+    is_secret: bool,
+    is_private: bool,
+    author: Author,
 }
 
 /// A value of an object, or a line of a file.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Field {
     /// Its keys, or the first word of the line; empty for a line of brackets.
     pub path: String,
@@ -58,6 +115,12 @@ pub struct Field {
     pub line: Option<usize>,
     /// Whether the model takes it into account.
     pub is_modelled: bool,
+    /// Whether a cluster may have a credential here that no file shows and no name betrays.
+    pub is_private: bool,
+    /// Who decides its value.
+    pub author: Author,
+    /// One spelling of a value that a cluster may print in another, as `500m` for `0.5`.
+    pub canonical: Option<String>,
 }
 
 /// Call it after all readers.
@@ -69,13 +132,24 @@ pub(super) fn objects(
     let mut objects = Vec::new();
     for stated in manifests.objects()? {
         let namespace = stated.namespace.map(|name| format!("{name}/")).unwrap_or_default();
+        let is_of_cluster = cluster::is_printed(stated.node);
         let mut object = Object {
             name: format!("{} {namespace}{}", stated.kind, stated.name),
             place: stated.node.place(),
             subjects: BTreeSet::from([stated.name.to_owned()]),
             fields: Vec::new(),
+            is_of_cluster,
+            is_generated: is_of_cluster && cluster::is_generated(&stated),
         };
-        object.add(stated.node, "", true, false);
+        object.add(stated.node, "", Context { is_modelled: true, ..Context::default() });
+        for field in object.fields.iter_mut().filter(|_| is_of_cluster) {
+            // An API server prints its preferred version.
+            if field.path == "apiVersion"
+                || (field.path == "spec.replicas" && manifests.is_scaled(&stated))
+            {
+                field.author = Author::Cluster;
+            }
+        }
         object.subjects.extend(kubernetes::budgeted_services(&stated, &manifests.directory));
         if stated.kind == "Secret" {
             object.join_fields();
@@ -99,10 +173,18 @@ impl Object {
             .collect();
         let public = all.iter().flat_map(|(path, _)| [path.as_str(), "\0"]).collect();
         let path = "its content".to_owned();
-        self.fields.push(Field { path, value, public, line: self.place.line, is_modelled: false });
+        self.fields.push(Field {
+            path,
+            value,
+            public,
+            line: self.place.line,
+            is_private: true,
+            ..Field::default()
+        });
     }
 
-    fn add(&mut self, node: Node<'_>, path: &str, is_modelled: bool, is_secret: bool) {
+    fn add(&mut self, node: Node<'_>, path: &str, context: Context) {
+        let Context { is_modelled, is_secret, is_private, author } = context;
         if SKIPPED.contains(&path) {
             return;
         }
@@ -123,12 +205,17 @@ impl Object {
                 (false, true) => String::new(),
                 (false, false) => redact(&value),
             };
+            let canonical = canonical(node, path).filter(|_| !is_private);
             return self.fields.push(Field {
                 path: path.to_owned(),
                 value,
                 public,
                 line,
                 is_modelled,
+                // A block that is taken as a whole may have variables in it.
+                is_private: is_private || (!is_leaf && canonical.is_none()),
+                author,
+                canonical,
             });
         }
         let dot = if path.is_empty() { "" } else { "." };
@@ -140,7 +227,10 @@ impl Object {
             let name = node.entries().find(|(other, _)| key == "value" && *other == "name");
             let name = name.and_then(|(_, name)| name.as_str()).unwrap_or(key);
             let is_secret = is_secret || is_secret_name(name) || key == "binaryData";
-            self.add(value, &format!("{path}{dot}{key:.PATH_LENGTH_MAX$}"), is_modelled, is_secret);
+            let path = format!("{path}{dot}{key:.PATH_LENGTH_MAX$}");
+            let author = author.max(author_of(&path, value, node, is_private));
+            let is_private = is_private || PRIVATE.contains(&key);
+            self.add(value, &path, Context { is_modelled, is_secret, is_private, author });
         }
         let has_names = NAMED.iter().any(|list| path.ends_with(list));
         let mut follows_flag = false;
@@ -150,12 +240,49 @@ impl Object {
                 Some(name) => format!("{path}[{name:.PATH_LENGTH_MAX$}]"),
                 None => format!("{path}[{index}]"),
             };
-            self.add(item, &path, is_modelled, is_secret || follows_flag);
+            self.add(item, &path, Context { is_secret: is_secret || follows_flag, ..context });
             follows_flag = item.as_str().is_some_and(|flag| {
                 flag.starts_with('-') && !flag.contains('=') && is_secret_name(flag)
             });
         }
     }
+}
+
+fn author_of(path: &str, value: Node<'_>, parent: Node<'_>, is_private: bool) -> Author {
+    // The keys of annotations and ConfigMaps are the user's, even if one is called `readOnly`.
+    let has_free_key = is_private && (path.starts_with("data.") || path.contains(".annotations."));
+    if cluster::is_bookkeeping(path) {
+        Author::Cluster
+    } else if !has_free_key && cluster::is_default(path, value, parent) {
+        Author::Default
+    } else {
+        Author::User
+    }
+}
+
+/// See [`Field::canonical`].
+fn canonical(node: Node<'_>, path: &str) -> Option<String> {
+    if path.contains(".resources.")
+        || path.ends_with(".sizeLimit")
+        || path.ends_with(".averageValue")
+    {
+        return kubernetes::quantity(node).ok().map(|amount| format!("{amount:.3}"));
+    }
+    if path.ends_with(".defaultMode") || path.ends_with("].mode") {
+        let text = node.as_str()?;
+        let radix = if text.starts_with('0') { 8 } else { 10 };
+        return u32::from_str_radix(text.trim_start_matches("0o"), radix)
+            .ok()
+            .map(|mode| mode.to_string());
+    }
+    path.contains(".affinity.").then(|| with_sorted_keys(node))
+}
+
+fn with_sorted_keys(node: Node<'_>) -> String {
+    let entries: BTreeSet<String> =
+        node.entries().map(|(key, value)| format!("{key}:{}", with_sorted_keys(value))).collect();
+    let inner: String = entries.into_iter().chain(node.items().map(with_sorted_keys)).collect();
+    format!("({}{inner})", node.as_str().unwrap_or(""))
 }
 
 fn of_file(source: &Source, read: &BTreeSet<&Place>) -> Object {
@@ -198,8 +325,22 @@ fn of_file(source: &Source, read: &BTreeSet<&Place>) -> Object {
             (false, false) => redact(&value),
         };
         is_in_secret_map |= key == "map" && value.ends_with('{') && public != value;
-        fields.push(Field { path, value, public, line: Some(line), is_modelled });
+        fields.push(Field {
+            path,
+            value,
+            public,
+            line: Some(line),
+            is_modelled,
+            ..Field::default()
+        });
     }
     let name = system.map_or("properties", System::name).to_owned();
-    Object { name, place: place(None), subjects: BTreeSet::new(), fields }
+    Object {
+        name,
+        place: place(None),
+        subjects: BTreeSet::new(),
+        fields,
+        is_of_cluster: false,
+        is_generated: false,
+    }
 }

@@ -40,7 +40,7 @@ pub use hms_settings::System;
 
 pub use self::coverage::{Coverage, UndecidedRule};
 pub use self::export::{Call, Export, Request, Service, Unsupported, value_in};
-pub use self::fields::{Field, Object};
+pub use self::fields::{Author, Field, Object};
 use self::kubernetes::Manifests;
 pub(crate) use self::kubernetes::WORKLOADS;
 pub(crate) use self::links::is_main;
@@ -158,6 +158,12 @@ fn read_all(
     {
         for service in &mut found.services {
             service.gateways = service.gateways.filter(|pods| *pods > 0);
+        }
+    }
+    // A service has one `health` for all checks, and those of these proxies may send requests.
+    if found.systems.iter().any(|system| matches!(system, System::Envoy | System::Haproxy)) {
+        for pods in found.services.iter_mut().filter_map(|service| service.pods.as_mut()) {
+            pods.new_probe_only_connects = false;
         }
     }
     Ok((found, manifests))
@@ -391,6 +397,10 @@ pub struct Pods {
     pub has_hidden_addresses: bool,
     /// Whether they keep data that a further pod would not have.
     pub has_own_data: bool,
+    /// Whether they lack a readiness probe, and the files show only a port for one.
+    pub new_probe_only_connects: bool,
+    /// Their least and their greatest number, if an autoscaler decides it.
+    pub scaled_range: Option<(u32, u32)>,
 }
 
 impl DeclaredService {

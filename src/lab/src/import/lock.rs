@@ -2,9 +2,11 @@
 //!
 //! With it, a review tells a change of the files from the user's edits of the model, and notices
 //! changes that the model does not have. Of the files' values it keeps digests, and of what looks
-//! like a secret nothing at all.
+//! like a secret nothing at all. A cluster's objects have values that no repository shows, so their
+//! variables, arguments, annotations and ConfigMaps get no digests either.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Not;
 use std::path::{Path, PathBuf};
 
 use hms_inputs::Inputs;
@@ -12,7 +14,7 @@ use hms_interop::error::BadInput;
 use hms_interop::repository::origins::Origins;
 use hms_interop::scenario::stated::{Stated, Values};
 use hms_interop::secrets::{is_secret_name, redact};
-use hms_interop::settings;
+use hms_interop::settings::{self, Author, Pods};
 use hms_interop::source::{Place, Source};
 use hms_trial::settings::Scope;
 use serde::{Deserialize, Serialize};
@@ -99,6 +101,9 @@ pub(crate) struct Lock {
     /// The objects with values that have no digest.
     #[serde(skip)]
     pub(crate) with_secrets: BTreeSet<String>,
+    /// The pods of each service, in files that have just been read.
+    #[serde(skip)]
+    pub(crate) pods: BTreeMap<String, Pods>,
 }
 
 /// As [`settings::Object`].
@@ -111,6 +116,10 @@ pub(crate) struct Object {
     /// Its lines among [`settings::Coverage::followed`].
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) followed_lines: BTreeSet<usize>,
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub(crate) is_of_cluster: bool,
+    #[serde(skip)]
+    pub(crate) is_generated: bool,
 }
 
 /// As [`settings::Field`].
@@ -120,6 +129,12 @@ pub(crate) struct Field {
     pub(crate) digest: u64,
     pub(crate) line: Option<usize>,
     pub(crate) is_modelled: bool,
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub(crate) is_private: bool,
+    #[serde(default, skip_serializing_if = "Author::is_user")]
+    pub(crate) author: Author,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) canonical: Option<u64>,
 }
 
 /// The end of a name that Kustomize has computed from the content of a Secret or a ConfigMap.
@@ -169,6 +184,9 @@ impl Lock {
             })),
             line: field.line,
             is_modelled: field.is_modelled,
+            is_private: field.is_private,
+            author: field.author,
+            canonical: field.canonical.as_deref().map(|value| format.digest(value)),
         };
         let object = |object: &settings::Object| Object {
             name: without_hashes(&object.name),
@@ -179,9 +197,13 @@ impl Lock {
                 .collect(),
             subjects: object.subjects.iter().map(without_hashes).collect(),
             fields: object.fields.iter().map(field).collect(),
+            is_of_cluster: object.is_of_cluster,
+            is_generated: object.is_generated,
         };
         let with_secrets = stated.objects.iter().filter(|object| {
-            hides && object.fields.iter().any(|field| field.public != field.value)
+            hides
+                && !object.is_generated
+                && object.fields.iter().any(|field| field.public != field.value)
         });
         let behind = stated.pods.iter().filter(|(_, pods)| pods.has_unknown_proxy);
         let place = |(scope, key, place)| {
@@ -217,11 +239,48 @@ impl Lock {
             coverage: stated.coverage.clone(),
             origins: Vec::new(),
             with_secrets: with_secrets.map(|object| without_hashes(&object.name)).collect(),
+            pods: stated.pods,
+        }
+    }
+
+    /// Whether an API server has printed any of its objects.
+    pub(crate) fn is_of_cluster(&self) -> bool {
+        self.objects.iter().any(|object| object.is_of_cluster)
+    }
+
+    /// Whether its file lacks the digests of some of a cluster's values.
+    pub(crate) fn hides_values(&self) -> bool {
+        self.fields().any(|(object, field)| object.is_of_cluster && field.is_private)
+    }
+
+    /// Removes all that would confirm a guess of a private value.
+    fn forget_private_values(&mut self) {
+        // The names of ReplicaSets and pods have a hash of their whole template.
+        self.objects.retain(|object| !object.is_generated);
+
+        let empty = self.format.digest("");
+        for object in &mut self.objects {
+            if object.is_of_cluster {
+                object.fields.retain(|field| {
+                    field.author != Author::Cluster || !field.path.contains("metadata.")
+                });
+            }
+            for field in object.fields.iter_mut().filter(|field| field.is_private) {
+                // The mark of a default would tell an empty secret from any other.
+                if field.digest == empty && field.path.ends_with(".value") {
+                    field.author = Author::User;
+                }
+                if object.is_of_cluster {
+                    field.digest = 0;
+                }
+            }
         }
     }
 
     /// The text of its file beside a scenario. The paths in it start from that folder.
     pub(super) fn into_text(mut self, scenario: &Path, origins: &Origins) -> String {
+        self.forget_private_values();
+
         let mut places = BTreeSet::from_iter(self.places.iter().map(|(_, _, place)| place.clone()));
         for object in &self.objects {
             places.extend(

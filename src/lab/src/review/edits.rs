@@ -27,6 +27,8 @@ pub(super) struct Edit {
     pub(super) after: Option<String>,
     pub(super) place: Option<Place>,
     action: Action,
+    /// The path of a value of the scenario that no longer holds with this edit.
+    outdates: Option<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -57,6 +59,7 @@ impl Edit {
             after: value.map(|value| value.to_string()),
             place: None,
             action: Action::Override(key, value),
+            outdates: None,
         }
     }
 
@@ -69,6 +72,7 @@ impl Edit {
             after: (!after.is_empty()).then_some(after),
             place: None,
             action,
+            outdates: None,
         }
     }
 
@@ -212,10 +216,35 @@ pub(super) fn of_scenario(model: &Inputs, old: &Lock, new: &Lock) -> Vec<Edit> {
                 after: after.map(str::to_owned),
                 place: None,
                 action: Action::Scenario(sets),
+                outdates: None,
             });
         }
     }
     edits
+}
+
+/// An import takes the checks of pods without probes to only connect, as the probe of an export
+/// would. Where the files now have a probe that sends a request, its edit takes that back.
+pub(super) fn drop_inferred_health(model: &Inputs, new: &Lock, edits: &mut [Edit]) {
+    let text = model.scenario_text();
+    for (index, service) in model.stated_scenario().services.iter().enumerate() {
+        let name = service.name.as_str();
+        let is_of_probe =
+            |edit: &&mut Edit| edit.service() == Some(name) && edit.topic() == "probes";
+        let Some(edit) = edits.iter_mut().filter(is_of_probe).find(|edit| edit.changes_value())
+        else {
+            continue;
+        };
+
+        let path = format!("service[{index}].health");
+        let line = hms_scenario::line_of(text, &path).and_then(|line| text.lines().nth(line - 1));
+        let is_inferred = line.is_some_and(|line| line.contains("\"connect\"  # inferred"));
+        let still_connects = new.services.get(name).is_some_and(|keys| keys.contains_key("health"))
+            || new.pods.get(name).is_some_and(|pods| pods.new_probe_only_connects);
+        if is_inferred && !still_connects {
+            edit.outdates = Some(path);
+        }
+    }
 }
 
 /// The model with some edits, checked as a whole.
@@ -226,7 +255,8 @@ pub(super) fn apply<'a>(
     let mut stack = model.stack().clone();
     let mut sets = Vec::new();
     let mut parameters = Vec::new();
-    for Edit { scope, key, action, .. } in edits {
+    for Edit { scope, key, action, outdates, .. } in edits {
+        sets.extend(outdates.iter().map(|path| (path.clone(), String::new())));
         match action {
             Action::Scenario(values) => sets.extend_from_slice(values),
             Action::Override(key, Some(value)) => {

@@ -119,3 +119,13 @@ pub(super) fn notes_on(lock: &Lock) -> Vec<Remark> {
     }
     texts.into_iter().map(|text| Remark { text, place: None }).collect()
 }
+
+/// Warns of a lock that an earlier release has made from a cluster's objects.
+pub(super) fn note_on_exposed_cluster(stored: &Lock) -> Option<Remark> {
+    let text = "The lock is from an earlier version: its readers can test guesses of the cluster's \
+        variables, and the cluster's defaults look like changes. Import again.";
+    let is_exposed = stored
+        .fields()
+        .any(|(object, field)| !object.is_of_cluster && field.path == "metadata.uid");
+    is_exposed.then(|| Remark { text: text.to_owned(), place: None })
+}

@@ -17,6 +17,7 @@
 //! are screened with fewer requests, and their findings come from the full size.
 
 mod blocked;
+mod cluster;
 mod differences;
 mod doubts;
 mod edits;

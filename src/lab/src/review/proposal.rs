@@ -25,7 +25,7 @@ use super::edits::{self, Edit};
 use super::error::Error;
 use super::evidence::{self, assumed_work};
 use super::result::{Change, Remark, listed};
-use super::routes;
+use super::{cluster, routes};
 use crate::Stop;
 use crate::import::files::{Found, bad};
 use crate::import::lock::{Lock, Object};
@@ -81,8 +81,11 @@ impl Proposal {
         }
         let mut old = lock.unwrap_or_default();
         routes::renumber(&mut old);
-        let (new, origins) = read_files(model, file, paths, &old, stop)?;
-        let mut notes = if has_lock { evidence::notes_on(&new) } else { Vec::new() };
+        let (new, origins, mut notes) = read_files(model, file, paths, &mut old, stop)?;
+        if has_lock {
+            notes.extend(evidence::notes_on(&new));
+            notes.extend(evidence::note_on_exposed_cluster(&old));
+        }
         let stack = parse_stack(&new.stack)?;
         let old_stack = if has_lock {
             let old_stack = parse_stack(&old.stack)?;
@@ -95,7 +98,8 @@ impl Proposal {
         let moved = moved([&old, &new], &differences);
         let unread = unread([&old, &new]);
         // An edited model, or another version of HMS, may read the same files in another way.
-        if has_lock && differences.is_empty() && moved.is_none() {
+        // But only the edits show a change of a value that the lock hides.
+        if has_lock && differences.is_empty() && moved.is_none() && !old.hides_values() {
             return Ok(Proposal {
                 groups: Vec::new(),
                 not_modelled: unread,
@@ -105,16 +109,24 @@ impl Proposal {
         }
         let mut edits = edits::of_scenario(model, &old, &new);
         edits.extend(edits::of_stack(model, old_stack, stack));
-        edits.retain(|edit| !has_lock || has_cause(edit, &differences));
+        edits.retain(|edit| {
+            !has_lock || has_cause(edit, &differences) || cluster::hides_cause(&old, edit)
+        });
         if has_lock {
             notes.extend(drop_rereadings([&old, &new], &differences, &mut edits));
         }
+        edits::drop_inferred_health(model, &new, &mut edits);
         let changed = edits::apply(model, &edits)?;
         for edit in &mut edits {
-            edit.place = locate(edit, &new, &differences);
+            let suspects = if cluster::hides_cause(&old, edit) { &[] } else { &differences[..] };
+            edit.place = locate(edit, &new, suspects);
             // A removed setting falls back on a wider one, or on its default.
             let now = effective(changed.stated_scenario(), changed.stack(), &edit.scope, &edit.key);
             edit.after = edit.after.take().or(now.map(|value| value.to_string()));
+        }
+        if old.is_of_cluster() || new.is_of_cluster() {
+            // A cluster spells out the defaults of every workload.
+            edits.retain(|edit| edit.changes_value() || !matches!(edit.scope, Scope::Service(_)));
         }
         let mut not_modelled = not_modelled([&old, &new], &differences, &edits);
         not_modelled.extend(moved.into_iter().chain(unread));
@@ -141,13 +153,14 @@ impl Proposal {
     }
 }
 
+/// The lock of the files, made comparable with the `old` one, and notes on what is not comparable.
 fn read_files(
     model: &Inputs,
     file: &Path,
     paths: &[PathBuf],
-    old: &Lock,
+    old: &mut Lock,
     stop: Stop<'_>,
-) -> Result<(Lock, Origins), Error> {
+) -> Result<(Lock, Origins, Vec<Remark>), Error> {
     let mut found = Found::read(paths)?;
     let command = &|paths: &str| {
         // Only an import chooses namespaces.
@@ -173,13 +186,14 @@ fn read_files(
     let mut new =
         Lock::new(stated.clone(), &old.namespaces, &selection.unread(&found, file), old.format);
     routes::renumber(&mut new);
+    let notes = cluster::align(old, &mut new);
     check_is_running(old, &new).map_err(|error| origins.blame(error))?;
     let is_unchanged = !new.objects.is_empty() && differences(old, &new).is_empty();
     if is_unchanged
         || (stated.is_related && !shares_names_by_chance(old, &new, stated.foreign.len()))
     {
         check_is_reachable(old, &new).map_err(|error| origins.blame(error))?;
-        return Ok((new, origins));
+        return Ok((new, origins, notes));
     }
     let services = listed(new.services.keys());
     let cause = if stated.foreign.is_empty() {

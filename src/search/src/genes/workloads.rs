@@ -4,10 +4,12 @@
 use hms_inputs::parameters::number;
 use hms_machine::protocol::Protocol;
 use hms_machine::{Duration, ServiceId};
+use hms_scenario::file::Health;
 use hms_scenario::model::{EpisodeKind, FaultKind, Scenario, Service};
 use hms_settings::Key;
 use hms_stack::supervisor::deployment::{BudgetKind, UpdateStrategy};
 use hms_stack::{Configuration, Value};
+use hms_study::remedies::served;
 use hms_trial::settings::replaces_pods;
 
 /// Memory has no price in any objective, so a limit rises at most by this factor.
@@ -36,13 +38,18 @@ pub(super) struct Workload<'a> {
     service: &'a Service,
     /// With the overrides of the service.
     stack: Configuration,
+    /// Whether it is a workload of a real system whose users do not depend on it.
+    is_idle: bool,
 }
 
 impl<'a> Workload<'a> {
     pub(super) fn new(scenario: &'a Scenario, baseline: &Configuration, id: ServiceId) -> Self {
         let service = &scenario.services[id.index()];
         let stack = baseline.with_settings(&baseline.overrides.of_service(&service.name));
-        Workload { scenario, id, service, stack }
+        let is_idle = !baseline.systems.is_empty()
+            && !scenario.loads.is_empty()
+            && !served(scenario).contains(&id);
+        Workload { scenario, id, service, stack, is_idle }
     }
 
     /// Whether a search should try `value` in place of `baseline`.
@@ -59,6 +66,7 @@ impl<'a> Workload<'a> {
                 || deployment.max_unavailable_percent * self.service.most_replicas() >= 100
                 || deployment.max_surge_percent + deployment.max_surge_pods == 0);
         match Key::named(name) {
+            _ if self.is_idle => false,
             Some(key) if deployment.unknown_placement && NEED_A_PLACE.contains(&key) => false,
             Some(Key::Budget) => {
                 self.is_drained()
@@ -110,6 +118,9 @@ impl<'a> Workload<'a> {
             {
                 false
             }
+            Some(Key::Readiness) => {
+                !probes.readiness && !probes.publish_not_ready && self.has_endpoint()
+            }
             Some(Key::ReadinessDependencies) => {
                 probes.readiness && new < old && !self.service.readiness_needs.is_empty()
             }
@@ -117,13 +128,22 @@ impl<'a> Workload<'a> {
                 new > old && new <= MEMORY_FACTOR_MAX * old && self.may_fill(old)
             }
             _ if name.starts_with("autoscaler.") => self.service.autoscaler.is_some(),
-            // No export adds these probes, since it does not know what to ask.
+            // The numbers of a probe matter only where it exists.
             _ if name.starts_with(Key::Liveness.name()) => {
                 probes.liveness && probes.liveness_asks_server
             }
             _ if name.starts_with(Key::Readiness.name()) => probes.readiness,
             _ => true,
         }
+    }
+
+    /// Whether an export knows what a new readiness probe can ask: what another probe asks, or the
+    /// port for which the import has set `health`.
+    fn has_endpoint(&self) -> bool {
+        let probes = &self.stack.probes;
+        (probes.liveness && probes.liveness_asks_server)
+            || probes.startup
+            || self.service.server.health == Some(Health::Connect)
     }
 
     fn is_stateful(&self) -> bool {

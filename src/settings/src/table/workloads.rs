@@ -106,6 +106,12 @@ pub(super) static ROWS: &[Setting] = &[
         .fields(&[Deployment.at(&["startupProbe", "timeoutSeconds"], CountOrUnset)]),
     plain("probes.startup_initial_delay_seconds")
         .fields(&[Deployment.at(&["startupProbe", "initialDelaySeconds"], CountOrUnset)]),
+    row("probes.readiness", "readiness probe", Service, Values::Switch)
+        .costs(In(&[Hang]), In(&[SlowCheck]))
+        .cures(&[(Refusal, 2.0), (Silence, 1.0)])
+        .fields(&[Deployment
+            .at(&["readinessProbe"], Presence)
+            .except(ON, "readinessProbe: ask what another probe asks, or connect to the port")]),
     row(
         "probes.readiness_dependencies",
         "readiness probe asks dependencies",

@@ -35,6 +35,8 @@ pub(super) struct Workload {
     selector: Labels,
     /// The names of the ports of all its containers.
     port_names: Vec<String>,
+    /// The numbers or names of the ports to which its main Service sends calls.
+    pub(super) targets: Vec<String>,
     /// The document and the object that have the template of its pods.
     pub(super) template: (usize, Id),
     /// The container that serves requests, in the document of the template.
@@ -166,7 +168,11 @@ impl Directory {
             let targets = main.map_or(&[][..], |host| &hosts[*host].targets);
             let container = pods::main_container(template, targets)?.id();
             let app = directory.apps.entry(name.clone()).or_default();
-            app.workloads.push(Workload { container, ..workload.clone() });
+            app.workloads.push(Workload {
+                container,
+                targets: targets.to_vec(),
+                ..workload.clone()
+            });
             app_names.push(name.clone());
         }
         for (mut host, workloads) in hosts.into_iter().zip(selected) {
@@ -369,6 +375,7 @@ fn read_workloads(
             namespace: object.namespace.map(str::to_owned),
             labels: read_labels(template.node, &["spec", "template", "metadata", "labels"])?,
             selector: read_labels(template.node, &["spec", "selector", "matchLabels"])?,
+            targets: Vec::new(),
             port_names: pods::port_names(template),
             template: (template.file, template.node.id()),
             container: pods::main_container(template, &[])?.id(),

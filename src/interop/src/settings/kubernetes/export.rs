@@ -10,7 +10,7 @@ use super::directory::Workload;
 use super::edits::{self, Owner, Refusal};
 use super::lifecycle::{self, DEFAULT_GRACE, EVICTION, GRACE, PRE_STOP, STRATEGY};
 use super::workloads::{self, HANDLERS, PROBES, STARTUP};
-use super::{Manifests, Object, budgets, kustomize, placement, recognize};
+use super::{Manifests, Object, budgets, kustomize, placement, readiness, recognize};
 use crate::document::{Data, Document, Id, Node};
 use crate::error::BadInput;
 use crate::settings::names::Names;
@@ -319,7 +319,7 @@ fn write_workloads(
             add_startup_probe(document, workload.container);
         }
         if changes.is_on(hms_settings::Key::Readiness.name()) {
-            add_readiness_probe(document, workload.container);
+            readiness::add(workload, documents);
         }
         let current = workloads::read_probes(workload, documents, &mut Vec::new())?;
         let target = current.with(changes);
@@ -424,7 +424,10 @@ fn refused_in_patch<'a>(
     changes
         .iter()
         .filter_map(|(key, value)| Some((key, check_limits(key, value, &others, least).err()?)))
-        .chain([(edits::DEPENDENCIES, "it needs your manifests; add --patch")])
+        .chain(
+            [edits::DEPENDENCIES, hms_settings::Key::Readiness.name()]
+                .map(|key| (key, "it needs your manifests; add --patch")),
+        )
         .collect()
 }
 
@@ -438,18 +441,6 @@ fn place_of(workload: &Workload, owner: Owner) -> Option<(usize, Id)> {
         Owner::Template => Some(workload.template),
         Owner::Container => Some((workload.template.0, workload.container)),
         Owner::Autoscaler => workload.autoscaler,
-    }
-}
-
-/// Gives a container without a readiness probe one that connects to its port, if it has just one.
-fn add_readiness_probe(document: &mut Document, container: Id) {
-    let node = document.node(container);
-    let ports = Vec::from_iter(node.get("ports").into_iter().flat_map(Node::items));
-    if node.get("readinessProbe").is_none()
-        && let [port] = ports[..]
-        && let Some(number) = port.get("containerPort").map(Node::data)
-    {
-        document.set(container, &["readinessProbe", "tcpSocket", "port"], number);
     }
 }
 

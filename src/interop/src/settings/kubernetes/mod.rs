@@ -17,6 +17,7 @@
 
 mod addresses;
 mod budgets;
+pub(super) mod cluster;
 mod directory;
 mod edits;
 mod entries;
@@ -30,6 +31,7 @@ mod placement;
 mod pods;
 mod probe_effects;
 mod protocols;
+mod readiness;
 mod selectors;
 #[cfg(test)]
 mod tests;
@@ -54,7 +56,7 @@ pub(super) use self::objects::Object;
 pub(crate) use self::objects::WORKLOADS;
 pub(super) use self::unused::report as report_unused;
 pub(super) use self::virtual_services::{HttpRoute, http_routes};
-pub(super) use self::workloads::default_probes;
+pub(super) use self::workloads::{default_probes, quantity};
 use super::routing::{Known, Rules, counted, ignore, note};
 use super::{DeclaredService, KnownOperation, Pods, Scope, System, SystemSettings};
 use crate::document::{Document, Node, mentions_key};
@@ -146,6 +148,15 @@ impl Manifests {
             .map(String::as_str)
     }
 
+    /// Whether an object is a workload with an autoscaler.
+    pub(super) fn is_scaled(&self, object: &Object<'_>) -> bool {
+        let mut workloads = self.directory.apps.values().flat_map(|app| &app.workloads);
+        workloads.any(|workload| {
+            workload.autoscaler.is_some()
+                && (workload.file, workload.id) == (object.file, object.node.id())
+        })
+    }
+
     /// The objects, with the edits so far.
     pub(super) fn objects(&self) -> Result<Vec<Object<'_>>, BadInput> {
         objects::objects(&self.documents, &mut Vec::new())
@@ -181,6 +192,7 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
         found.notes.push(Note { kind: NoteKind::Read, text, place: None });
     }
     found.notes.extend(manifests.addresses.notes(!found.operations.is_empty()));
+    found.notes.extend(cluster::note_missing_mesh(&objects));
     found.notes.extend(note_sidecars(manifests));
     let mut places = manifests.documents.iter().flat_map(Document::placeholders);
     if let Some(first) = places.next() {
@@ -341,6 +353,8 @@ fn describe_pods(
         has_unknown_proxy: entries.behind_ingress.contains(name)
             && entries.by_service.get(name) == Some(&Entry::Direct),
         has_hidden_addresses: addresses.with_hidden.contains(name),
+        new_probe_only_connects: readiness::would_only_connect(workload, documents),
+        scaled_range: workloads::scaled_range(&directory.apps[name].workloads, documents),
         has_own_data: has_volume && (is_single || protocols.get(name) == Some(&Protocol::Tcp)),
     }
 }

@@ -62,7 +62,7 @@ fn is_among(programs: &[&str], path: &str) -> bool {
 }
 
 /// Whether a probe runs only [`LOCAL`] programs.
-fn asks_no_server(probe: Node<'_>) -> bool {
+pub(super) fn asks_no_server(probe: Node<'_>) -> bool {
     let arguments = probe.at(&["exec", "command"]).into_iter().flat_map(Node::items);
     match Vec::from_iter(arguments.filter_map(Node::as_str))[..] {
         [shell, _, script] if is_among(&SHELLS, shell) => {

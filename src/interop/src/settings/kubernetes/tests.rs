@@ -62,7 +62,12 @@ fn the_workloads_behind_a_service_are_one_service_and_no_value_is_copied() {
         anti_affinity: None,
         backend_ports: None,
         container: Some("server".into()),
-        pods: Some(super::Pods { hosts: vec!["cart".into()], ..Default::default() }),
+        pods: Some(super::Pods {
+            hosts: vec!["cart".into()],
+            new_probe_only_connects: true,
+            scaled_range: Some((4, 4)),
+            ..Default::default()
+        }),
         gateways: Some(0),
         protocol: None,
         checks_only_connect: false,
@@ -421,5 +426,41 @@ fn a_stateful_set_that_holds_pods_back_has_a_partition() {
         let found = settings::read(&lifecycle_with("{template:", &spec)).unwrap();
         let read = stated(&found, &Scope::Service("db".to_owned()), "deployment.partition");
         assert_eq!(read, Some(Value::Integer(pods)), "{strategy}");
+    }
+}
+
+#[test]
+fn a_new_readiness_probe_asks_what_the_files_show_and_the_import_knows_its_kind() {
+    let ports = "ports: [{containerPort: 9100}, {name: web, containerPort: 81}]";
+    for (container, handler) in [
+        ("livenessProbe: {httpGet: {path: /up, port: 81}}", Some("httpGet: {path: /up, port: 81}")),
+        ("startupProbe: {grpc: {port: 82}}", Some("grpc: {port: 82}")),
+        (ports, Some("tcpSocket: {port: 81}")),
+        (
+            &format!("{ports}, livenessProbe: {{exec: {{command: [ls]}}}}"),
+            Some("tcpSocket: {port: 81}"),
+        ),
+        ("ports: [{containerPort: 53, protocol: UDP}]", None),
+        ("livenessProbe: {httpGet: {path: /actuator/health}}", None),
+    ] {
+        let text = format!(
+            "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: cart}}\nspec:\n  template:\n    \
+             metadata: {{labels: {{a: b}}}}\n    spec: {{containers: [{{{container}}}]}}\n---\n\
+             apiVersion: v1\nkind: Service\nmetadata: {{name: cart}}\n\
+             spec: {{selector: {{a: b}}, ports: [{{port: 80, targetPort: web}}]}}\n"
+        );
+        let files = &[file("a.yaml", &text)];
+        let changes = &of_cart(&[("probes.readiness", ON)]);
+        let request =
+            settings::Request { changes, files, baseline: &[], services: &[], calls: &[] };
+        let written = settings::export(System::Kubernetes, &request).unwrap();
+        let Some(handler) = handler else {
+            assert!(written.files.is_empty() && written.unsupported.len() == 1, "{container}");
+            continue;
+        };
+        let after = &written.files[0].after;
+        assert!(after.contains(&format!("readinessProbe: {{{handler}}}")), "{after}");
+        let pods = settings::read(files).unwrap().services.remove(0).pods.unwrap();
+        assert_eq!(pods.new_probe_only_connects, handler.starts_with("tcp"));
     }
 }

@@ -7,8 +7,8 @@ use hms_scenario::file::{ScalingPolicy, ScalingRate, SelectPolicy};
 use hms_scenario::quantity::Time;
 use hms_settings::Part::Deployment;
 
-use super::Manifests;
 use super::directory::Workload;
+use super::{Manifests, cluster};
 use crate::document::{Document, Node};
 use crate::error::BadInput;
 use crate::note::{Note, NoteKind};
@@ -155,6 +155,18 @@ pub(super) fn read_replicas(workload: &Workload, documents: &[Document]) -> Resu
     }
 }
 
+/// The least and the most replicas of a service's workloads together, if an autoscaler scales any.
+pub(super) fn scaled_range(workloads: &[Workload], documents: &[Document]) -> Option<(u32, u32)> {
+    workloads.iter().find_map(|workload| workload.autoscaler)?;
+    workloads.iter().try_fold((0_u32, 0_u32), |(least, most), workload| {
+        let (min, max) = match (read_replicas(workload, documents).ok()?, workload.autoscaler) {
+            (1.., Some((file, id))) => replica_range(documents[file].node(id)).ok()?,
+            (count, _) => (count, count),
+        };
+        Some((least.saturating_add(min), most.saturating_add(max)))
+    })
+}
+
 /// Rejects more replicas than a scenario can have, at the line that asks for the most.
 pub(super) fn check_replicas(manifests: &Manifests) -> Result<(), BadInput> {
     let documents = &manifests.documents;
@@ -249,6 +261,13 @@ fn read_rate(autoscaler: Node<'_>, direction: &str) -> Result<ScalingRate, BadIn
             _ => return Err(select.expected("Max, Min or Disabled")),
         };
     }
+    if cluster::is_printed(autoscaler)
+        && let Some(policies) = rules.get("policies")
+        && cluster::are_default_policies(direction == "scaleUp", policies)
+    {
+        policies.mark_all();
+        return Ok(rate);
+    }
     for policy in rules.list_at(&["policies"])? {
         let kind = policy.get("type").and_then(Node::as_str);
         let value = count_at(policy, &["value"])?.unwrap_or(0);
@@ -292,7 +311,7 @@ pub(super) fn read_resources(container: Node<'_>) -> Result<Resources, BadInput>
 }
 
 /// A number with a decimal or binary suffix.
-fn quantity(node: Node<'_>) -> Result<f64, BadInput> {
+pub(in crate::settings) fn quantity(node: Node<'_>) -> Result<f64, BadInput> {
     let text = node.as_str().unwrap_or("");
     let (number, suffix) =
         text.split_at(text.trim_end_matches(|letter: char| letter.is_ascii_alphabetic()).len());

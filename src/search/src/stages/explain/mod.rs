@@ -30,7 +30,12 @@ impl Run<'_> {
         let mut confirmation = self.confirmation.take().expect("the verdict comes first");
         let held_out = confirmation.seeds.clone();
         let is_confirmed = confirmation.finding.is_confirmed();
-        let mut next_steps = Vec::from_iter(hms_study::remedies::advice_on_probes(plan.inputs()));
+        let advised = if is_confirmed {
+            &plan.inputs().with_stack(plan.space.apply(self.winner()))
+        } else {
+            plan.inputs()
+        };
+        let mut next_steps = Vec::from_iter(hms_study::remedies::advice_on_probes(advised));
         if !is_confirmed && self.with_replicas.is_none() {
             next_steps.extend(plan.next_steps());
         }
