@@ -31,6 +31,7 @@ mod passing_faults;
 mod plans;
 mod platforms;
 mod presets;
+mod proxies;
 mod replay;
 mod repositories;
 mod review;

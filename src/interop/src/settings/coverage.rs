@@ -1,6 +1,6 @@
 //! How far the model follows the lines of a proxy's file that state none of its settings.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::source::Place;
 
@@ -9,6 +9,9 @@ use crate::source::Place;
 pub struct Coverage {
     /// The lines that the model follows, such as those that select the requests of a setting.
     pub followed: BTreeSet<Place>,
+    /// The lines in which settings stand beside other directives, each without these settings and
+    /// without secrets.
+    pub without_settings: BTreeMap<Place, String>,
     /// The lines that the model lacks, although they can save a request that would fail.
     pub unread_remedies: BTreeSet<Place>,
     /// The rules of which the model cannot tell which requests they take.

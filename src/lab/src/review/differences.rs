@@ -150,6 +150,17 @@ impl Difference<'_> {
         self.field.line.is_some_and(|line| self.object.followed_lines.contains(&line))
     }
 
+    /// Whether it is a further location that may handle requests in another way. A setting in the
+    /// same line does not account for that.
+    fn is_unknown_location(&self, [old, new]: [&Lock; 2]) -> bool {
+        let count =
+            |lock: &Lock| lock.fields().filter(|(_, field)| field.path == "location").count();
+        self.field.path == "location"
+            && self.is_in(new)
+            && !self.is_followed_line()
+            && count(new) > count(old)
+    }
+
     fn has_topic_of(&self, edit: &Edit) -> bool {
         // Skip the name of the container: one called `server` or `worker` would match a topic.
         let path = self.field.path.to_lowercase();
@@ -193,6 +204,10 @@ impl Difference<'_> {
             || (field.is_modelled && [".host", "Ref"].iter().any(|part| field.path.contains(part)));
         let is_object_in_both = old.has_object(&object.name) && new.has_object(&object.name);
         if (is_address && !is_target(field) && !is_object_in_both) || self.is_followed_line() {
+            return true;
+        }
+        let mut extended = new.coverage.without_settings.values();
+        if self.is_in(old) && extended.any(|line| old.format.digest(line) == field.digest) {
             return true;
         }
         self.is_in(new) && (is_followed(old, object, field, edits) || self.is_scaffold(old, edits))
@@ -367,6 +382,7 @@ pub(super) fn not_modelled(
     }));
     let (explained, rest): (Vec<_>, Vec<_>) = differences.iter().partition(|difference| {
         !is_target(difference.field)
+            && !difference.is_unknown_location(locks)
             && edits.iter().any(|(edit, sources)| difference.is_explained_by(edit, sources))
     });
     let mut unexplained: BTreeMap<&str, BTreeMap<(bool, String), &Place>> = BTreeMap::new();

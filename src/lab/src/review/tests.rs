@@ -27,6 +27,13 @@ server {
 }
 ";
 
+const COMPACT_NGINX: &str = "\
+upstream shop { server 127.0.0.1:81; server 127.0.0.1:82; }
+server {
+    location / { proxy_pass http://shop; }
+}
+";
+
 const HAPROXY: &str = "\
 defaults
     mode http
@@ -134,15 +141,20 @@ fn every_line_of_an_exported_patch_is_judged_and_so_is_its_removal() {
         vec![all("active_check.enabled", ON), all("active_check.observe", ON)],
     ];
 
-    for (system, file, own) in
-        [(System::Nginx, NGINX, &of_nginx[..]), (System::Haproxy, HAPROXY, &of_haproxy)]
-    {
+    for (system, file, own) in [
+        (System::Nginx, NGINX, &of_nginx[..]),
+        (System::Nginx, COMPACT_NGINX, &of_nginx),
+        (System::Haproxy, HAPROXY, &of_haproxy),
+    ] {
         let shop = Shop::behind(file);
         for changes in of_both.iter().chain(own) {
             let patched = shop.patched(system, file, changes);
             let Proposal { groups, not_modelled, .. } = shop.proposal(&patched);
             assert!(!groups.is_empty() && not_modelled.is_empty(), "{patched}{not_modelled:?}");
         }
+    }
+    for (system, file) in [(System::Nginx, NGINX), (System::Haproxy, HAPROXY)] {
+        let shop = Shop::behind(file);
         let undone = Shop::behind(&shop.patched(system, file, &of_both[0])).proposal(file);
         assert!(!undone.groups.is_empty() && undone.not_modelled.is_empty(), "{undone:?}");
     }
@@ -162,6 +174,10 @@ fn a_second_location_is_judged_if_it_only_gives_traced_paths_other_settings() {
         let proposal = shop.proposal(&with_location(pattern, lines));
         assert_eq!(proposal.not_modelled.is_empty(), is_judged, "{lines:?}: {proposal:?}");
         assert!(proposal.doubts.is_empty());
+
+        let line = format!("server {{\nlocation {pattern} {{ {} }}", lines.join(" "));
+        let proposal = shop.proposal(&NGINX.replace("server {", &line));
+        assert_eq!(proposal.not_modelled.is_empty(), is_judged, "{line}: {proposal:?}");
     }
 }
 
@@ -180,6 +196,17 @@ fn an_old_rule_that_cannot_be_read_puts_new_retries_in_doubt_but_no_timeout() {
     let doubts = shop.proposal(&format!("{file}retry-on conn-failure 500\n")).doubts;
     assert_eq!(doubts[0].remark.place.as_ref().unwrap().line, Some(9));
     assert!(shop.proposal(&file.replace("40s", "1s")).doubts.is_empty());
+}
+
+#[test]
+fn a_new_backup_server_or_a_missing_include_puts_every_change_in_doubt() {
+    let shop = Shop::behind(NGINX);
+    for (line, doubts) in
+        [("server 127.0.0.1:83 backup;", 1), ("include more.conf;", 1), ("keepalive 4;", 0)]
+    {
+        let changed = NGINX.replace("shop {", &format!("shop {{\nleast_conn;\n{line}"));
+        assert_eq!(shop.proposal(&changed).doubts.len(), doubts, "{line}");
+    }
 }
 
 #[test]

@@ -16,6 +16,7 @@ mod location_tests;
 mod locations;
 mod routes;
 mod services;
+mod shared_lines;
 mod syntax;
 #[cfg(test)]
 mod tests;
@@ -124,6 +125,7 @@ fn read_service(
     found.services.push(declared);
     let first_setting = found.settings.len();
     Calls { name, all, service, known }.record(found);
+    shared_lines::record(service, &mut found.coverage);
     // The model counts as the workers do with a zone.
     found.coverage.followed.extend(service.directives("zone").map(Directive::place));
     let mut recorder = Recorder { found, scope: Scope::calls_to(name) };
