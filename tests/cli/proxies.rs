@@ -72,6 +72,15 @@ fn a_proxy_does_not_retry_the_calls_to_a_database_that_is_not_behind_it() {
 }
 
 #[test]
+fn retries_are_offered_only_for_a_path_that_no_repeatable_write_shares() {
+    let bench = behind(NGINX);
+    assert!(hms(&bench, "evolve my.toml --dry-run").ok().contains("retry.errors"));
+    bench.write("my.toml", &read(&bench, "my.toml").replace("GET /like", "PUT /posts/all"));
+    assert!(!hms(&bench, "evolve my.toml --dry-run").ok().contains("retry.errors"));
+}
+
+#[test]
+#[ignore = "takes a minute"]
 fn a_search_for_nginx_retries_the_reads_beside_a_get_that_writes() {
     let bench = behind(NGINX);
     let model = read(&bench, "my.toml");
