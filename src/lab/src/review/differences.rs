@@ -122,12 +122,14 @@ struct Companion {
     lines: &'static [&'static str],
 }
 
-const COMPANIONS: [Companion; 3] = [
+const COMPANIONS: [Companion; 4] = [
     Companion {
         key_prefix: "active_check.",
         lines: &["option httpchk GET /", "http-check expect status 200-499", "path: /"],
     },
     Companion { key_prefix: "retry", lines: &["- 500", "- 502", "- 503", "- 504"] },
+    // The model simulates any `option redispatch` as this one, so it may give no edit of its own.
+    Companion { key_prefix: "retry", lines: &["option redispatch 1"] },
     Companion { key_prefix: "", lines: &["- name: \":method\"", "exact: GET", "exact: HEAD"] },
 ];
 
