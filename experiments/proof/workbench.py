@@ -14,7 +14,7 @@ from testbed import CONFIGURATIONS, DRAIN_SECONDS, Case
 LEAD = 3
 """The seconds before a simulated load."""
 EXIT_WORSE = 7
-"""Of `hms export`, if what it can write is worse than the original."""
+"""Of `hms export` and `review`, if the new settings are worse than the original."""
 
 Scenario = dict[str, Any]
 
@@ -46,6 +46,9 @@ def simulated_faults(fault: Fault) -> list[dict[str, Any]]:
         "hang": {"kind": "hang"},
         "gray": {"kind": "gray", "errors": fault.strength},
         "cut-off": {"kind": "errors"},
+        "broken-route": {"kind": "errors"},
+        "broken-main-route": {"kind": "errors"},
+        "cache-down": {"kind": "errors"},
         "lock": {"kind": "hang"},
         "stall": {"kind": "hang"},
         "slow-queries": {"kind": "delay", "delay": f"{fault.strength}s"},
@@ -55,6 +58,15 @@ def simulated_faults(fault: Fault) -> list[dict[str, Any]]:
     replica = {} if fault.replica is None else {"replica": fault.replica}
     times = {"at": f"{LEAD + fault.at:.3f}s", "for": f"{fault.length}s"}
     return [kinds[fault.kind] | times | {"target": {"service": fault.tier, **replica}}]
+
+
+def kinds_of_route(scenario: Scenario, fault: Fault) -> list[str]:
+    """An import splits a route by its calls, into `GET /a#1` and `GET /a#2`."""
+    (service,) = (it for it in scenario["service"] if it["name"] == fault.tier)
+    names = [operation["name"] for operation in service["operation"]]
+    kinds = [name for name in names if name.partition("#")[0] == fault.route]
+    assert kinds, f"{fault.route} is not among {names}"
+    return kinds
 
 
 class Workbench:
@@ -91,6 +103,16 @@ class Workbench:
         (self.folder / "export.json").write_text(json.dumps(export, indent=2))
         return Advice(export["verdict"], export["text"], (answer["family"] or {}).get("range"))
 
+    def review(self, file: str, changed: str) -> Any:
+        """Replaces the configuration, and returns what `hms review` says about that."""
+        self.configuration.write_text(changed)
+        try:
+            return self.hms("review", file, "--with", self.configuration.name)
+        except subprocess.CalledProcessError as error:
+            if error.returncode != EXIT_WORSE:
+                raise
+            return json.loads(error.stdout)
+
     def apply(self, patch: str) -> str:
         """Patches the configuration, and returns its new text."""
         (self.folder / "changes.diff").write_text(patch)
@@ -106,10 +128,13 @@ class Workbench:
         (load,) = scenario["load"]
         load = load | {"arrivals": {"kind": "timestamps", "file": f"{name}.csv"}}
         load.pop("peak", None)
+        faults = simulated_faults(case.fault)
+        if case.fault.route:
+            faults = [faults[0] | {"operation": it} for it in kinds_of_route(scenario, case.fault)]
         stated = scenario | {
             "run": {"duration": f"{LEAD + seconds + DRAIN_SECONDS}s", "running": True},
             "load": [load],
-            "fault": simulated_faults(case.fault),
+            "fault": faults,
         }
         stated.pop("episodes", None)
         write_scenario(self.folder / f"{name}.toml", stated)

@@ -1,7 +1,10 @@
-"""The routes. All but the health check read the table of books."""
+"""The routes. All but the health check read the table of books. The list needs no cache."""
 
+import os
 from collections.abc import Iterable
+from pathlib import Path
 
+from django.core.cache import cache
 from django.core.paginator import Paginator
 from django.db.models import F
 from django.http import HttpRequest, HttpResponse, JsonResponse
@@ -12,13 +15,23 @@ from django.views.decorators.http import require_GET, require_POST
 from .models import Book
 
 
+def fail_if_broken(route: str) -> None:
+    """Stands for a bad release. The testbed names the route in a file."""
+    if Path(os.environ["BROKEN_ROUTE_FILE"]).read_text() == route:
+        raise RuntimeError(f"the testbed has broken {route}")
+
+
 def summaries(books: Iterable[Book]) -> list[dict[str, object]]:
     return [{"id": book.pk, "title": book.title, "author": book.author.name} for book in books]
 
 
 def details(book: Book) -> JsonResponse:
     reviews = list(book.reviews.order_by("-pk").values_list("text", flat=True)[:5])
-    related = summaries(book.author.books.all())
+    key = f"books-by-{book.author.pk}"
+    related = cache.get(key)
+    if related is None:
+        related = summaries(book.author.books.all())
+        cache.set(key, related)
     return JsonResponse({"title": book.title, "reviews": reviews, "books": related})
 
 
@@ -27,12 +40,14 @@ def health(request: HttpRequest) -> HttpResponse:
 
 
 def list_books(request: HttpRequest) -> JsonResponse:
+    fail_if_broken("GET /api/books")
     books = Book.objects.order_by("pk").prefetch_related("author")
     page = Paginator(books, 10).get_page(request.GET.get("page"))
     return JsonResponse({"title": f"Page {page.number}", "books": summaries(page)})
 
 
 def show_book(request: HttpRequest, book_id: int) -> JsonResponse:
+    fail_if_broken("GET /api/books/<int:book_id>")
     return details(get_object_or_404(Book, pk=book_id))
 
 

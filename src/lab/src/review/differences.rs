@@ -122,12 +122,14 @@ struct Companion {
     lines: &'static [&'static str],
 }
 
-const COMPANIONS: [Companion; 3] = [
+const COMPANIONS: [Companion; 4] = [
     Companion {
         key_prefix: "active_check.",
         lines: &["option httpchk GET /", "http-check expect status 200-499", "path: /"],
     },
     Companion { key_prefix: "retry", lines: &["- 500", "- 502", "- 503", "- 504"] },
+    // The model simulates any `option redispatch` as this one, so it may give no edit of its own.
+    Companion { key_prefix: "retry", lines: &["option redispatch 1"] },
     Companion { key_prefix: "", lines: &["- name: \":method\"", "exact: GET", "exact: HEAD"] },
 ];
 
@@ -148,6 +150,17 @@ impl Difference<'_> {
 
     pub(super) fn is_followed_line(&self) -> bool {
         self.field.line.is_some_and(|line| self.object.followed_lines.contains(&line))
+    }
+
+    /// Whether it is a further location that may handle requests in another way. A setting in the
+    /// same line does not account for that.
+    fn is_unknown_location(&self, [old, new]: [&Lock; 2]) -> bool {
+        let count =
+            |lock: &Lock| lock.fields().filter(|(_, field)| field.path == "location").count();
+        self.field.path == "location"
+            && self.is_in(new)
+            && !self.is_followed_line()
+            && count(new) > count(old)
     }
 
     fn has_topic_of(&self, edit: &Edit) -> bool {
@@ -193,6 +206,10 @@ impl Difference<'_> {
             || (field.is_modelled && [".host", "Ref"].iter().any(|part| field.path.contains(part)));
         let is_object_in_both = old.has_object(&object.name) && new.has_object(&object.name);
         if (is_address && !is_target(field) && !is_object_in_both) || self.is_followed_line() {
+            return true;
+        }
+        let mut extended = new.coverage.without_settings.values();
+        if self.is_in(old) && extended.any(|line| old.format.digest(line) == field.digest) {
             return true;
         }
         self.is_in(new) && (is_followed(old, object, field, edits) || self.is_scaffold(old, edits))
@@ -367,6 +384,7 @@ pub(super) fn not_modelled(
     }));
     let (explained, rest): (Vec<_>, Vec<_>) = differences.iter().partition(|difference| {
         !is_target(difference.field)
+            && !difference.is_unknown_location(locks)
             && edits.iter().any(|(edit, sources)| difference.is_explained_by(edit, sources))
     });
     let mut unexplained: BTreeMap<&str, BTreeMap<(bool, String), &Place>> = BTreeMap::new();
