@@ -32,6 +32,13 @@ spec:
         livenessProbe: {httpGet: {path: /, port: 80}, timeoutSeconds: 8, failureThreshold: 4}
 ";
 
+const SERVICE: &str = "\
+apiVersion: v1
+kind: Service
+metadata: {name: maps}
+spec: {selector: {app: maps}, ports: [{name: http, port: 80}]}
+";
+
 /// Four requests a second to a service, for two routes in turn.
 fn spans(service: &str) -> String {
     let mut text = "trace_id,span_id,parent_id,service,name,start_ms,duration_ms\n".to_owned();
@@ -43,10 +50,9 @@ fn spans(service: &str) -> String {
 }
 
 #[test]
-fn retries_with_ejection_are_harm_when_one_route_is_broken() {
+fn ejection_is_harm_when_one_route_is_broken() {
     let bench = imported(&[("spans.csv", &spans("web")), ("haproxy.cfg", PROXY)]);
-    let changed = PROXY.replace(" check", " check observe layer7 on-error mark-down error-limit 4")
-        + "    retry-on 500\n";
+    let changed = PROXY.replace(" check", " check observe layer7 on-error mark-down error-limit 2");
     let finding = harm(&bench, "haproxy.cfg", &changed);
     assert!(finding["sentence"].as_str().unwrap().contains("one route of web"), "{finding}");
     assert_replays(&bench, &finding);
@@ -64,8 +70,8 @@ fn slow_checks_last_long_enough_for_the_changed_probe_to_act() {
 #[test]
 fn a_workload_without_requests_is_judged_by_its_restarts() {
     let worker = PODS.replace("maps", "worker");
-    let files = |worker: &str| format!("{PODS}---\n{worker}");
-    let bench = imported(&[("spans.csv", &spans("maps")), ("pods.yaml", &files(&worker))]);
+    let files = |worker: &str| format!("{PODS}---\n{worker}---\n{SERVICE}");
+    let bench = imported(&[("pods.yaml", &files(&worker))]);
     let finding = harm(&bench, "pods.yaml", &files(&worker.replace("Seconds: 8", "Seconds: 1")));
     assert_eq!(finding["harm"], "restarts", "{finding}");
     assert_eq!(finding["place"]["line"], 25);

@@ -307,8 +307,8 @@ impl<'g, 'a> Judgement<'g, 'a> {
         })
     }
 
-    /// One finding for each change and figure. What needs no fault comes first, and a fault of a
-    /// database or another external service before those that the user's own code has.
+    /// One finding for each change and figure. What needs no fault comes first, then the model's
+    /// own episodes, and a fault of a dependency before those that the user's own code has.
     fn most_serious(&self, findings: Vec<Finding>) -> Vec<Finding> {
         let mut findings =
             ranked(findings, |finding| finding.after.unwrap_or_default() - finding.before);
@@ -319,7 +319,13 @@ impl<'g, 'a> Judgement<'g, 'a> {
             let is_external = services
                 .iter()
                 .any(|service| service.external && Some(&service.name) == site.service.as_ref());
-            (site.fault != Fault::None, finding.harm, !is_external)
+            (
+                site.fault != Fault::None,
+                finding.harm,
+                site.is_added,
+                site.length.is_some(),
+                !is_external,
+            )
         });
         let mut seen = BTreeSet::new();
         findings.retain(|finding| seen.insert((finding.accept.clone(), finding.harm)));

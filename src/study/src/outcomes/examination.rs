@@ -190,7 +190,7 @@ impl<'g, 'a> Examination<'g, 'a> {
         self.grid.run(&self.sides, self.first_cases.clone())?;
         let mut quiet = Vec::new();
         for &site in &self.near {
-            let threshold = Figure::Errors.worse_from(self.grid.sites[site].occasion(), 0.0);
+            let threshold = Figure::Errors.worse_from(self.grid.sites[site].occasion, 0.0);
             let requests = self.grid.readings(self.sides[0], site)[0].requests().max(1.0);
             let cases = (FAILURES_TO_EXPECT / threshold / requests).ceil() as usize;
             quiet.push((site, cases.min(CASES_QUIET_MAX)));

@@ -122,8 +122,8 @@ pub struct Site {
     pub fault: Fault,
     /// The length of its faults, if that follows from the settings under test.
     pub length: Option<Duration>,
-    /// Whether its service gets no requests.
-    pub(super) is_idle: bool,
+    /// What goes on in its cases.
+    pub(super) occasion: Occasion,
     /// Whether it was added for a change, since the model's own episodes never fall into it.
     pub is_added: bool,
     /// Whether its runs are made longer. Set it before the first trial.
@@ -140,7 +140,7 @@ impl Site {
             service,
             fault,
             length: None,
-            is_idle: false,
+            occasion: fault.occasion(),
             is_added: false,
             is_long: false,
             size,
@@ -157,15 +157,13 @@ impl Site {
         }
     }
 
-    /// What goes on in its cases.
-    pub fn occasion(&self) -> Occasion {
-        if self.is_idle { Occasion::Idle } else { self.fault.occasion() }
-    }
-
     /// The `[episodes]` that draw only the faults of an added site, as an inline table.
     fn episodes(&self) -> String {
         let mut keys = vec![format!("{}=1", self.fault.name())];
-        keys.extend(limits(self.length, self.service.as_deref().filter(|_| self.is_idle)));
+        keys.extend(limits(
+            self.length,
+            self.service.as_deref().filter(|_| self.occasion == Occasion::Idle),
+        ));
         format!("{{{}}}", keys.join(","))
     }
 }
@@ -530,7 +528,7 @@ impl<'a> Grid<'a> {
 
     /// Two sides in the cases that both have met.
     pub fn paired(&self, [before, after]: [Side; 2], site: usize) -> Paired {
-        let occasion = self.sites[site].occasion();
+        let occasion = self.sites[site].occasion;
         Paired::new(occasion, self.impacts(before, site), self.impacts(after, site))
     }
 
@@ -543,7 +541,7 @@ impl<'a> Grid<'a> {
             baseline,
             seeds: site.seeds[..count].to_vec(),
             size: site.size,
-            occasion: site.occasion(),
+            occasion: site.occasion,
             condition: site.condition(),
         })
     }

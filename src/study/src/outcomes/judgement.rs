@@ -115,6 +115,8 @@ pub enum Occasion {
     Fault,
     /// A fault that passes by itself, at a workload that gets no requests.
     Idle,
+    /// A rare fault that takes out all replicas of one of the user's own services.
+    Outage,
 }
 
 /// How bad a difference is.
@@ -209,6 +211,9 @@ impl Figure {
             (Figure::Errors, Occasion::Fault | Occasion::Idle) => {
                 FAULT_ERRORS.max(RISE * before.min(1.0 - before))
             }
+            // Every health check needs some seconds to admit a replica again. If that counted as
+            // worse, no check could ever be added.
+            (Figure::Errors, Occasion::Outage) => self.harm_from(before, 1),
             // A release that already loses a few requests loses some more with any other pace.
             (Figure::Errors, _) => before.clamp(EVERYDAY_ERRORS, FAULT_ERRORS).max(RISE * before),
             (Figure::DuplicateWrites, _) => DUPLICATES.max(RISE * before),
@@ -411,6 +416,8 @@ mod tests {
             (Occasion::Release, 0.0, 0.004, Some(Severity::Worse)),
             (Occasion::Fault, 0.0011, 0.008, Some(Severity::Worse)),
             (Occasion::Fault, 0.10, 0.12, None),
+            (Occasion::Outage, 0.10, 0.19, None),
+            (Occasion::Outage, 0.10, 0.21, Some(Severity::Harm)),
             (Occasion::Fault, 0.10, 0.19, Some(Severity::Worse)),
             (Occasion::Fault, 0.10, 0.21, Some(Severity::Harm)),
             (Occasion::Fault, 0.01, 0.039, Some(Severity::Worse)),

@@ -2,11 +2,12 @@
 
 use hms_machine::Duration;
 use hms_machine::sort::SharedSort;
-use hms_scenario::model::EpisodeKind;
-use hms_scenario::model::grid::{Length, Part};
+use hms_scenario::model::grid::{Failure, Length, Part};
+use hms_scenario::model::{EpisodeKind, Episodes};
 use hms_settings::{CounterCase, Key};
 
 use super::grid::{Fault, Grid, Side, Site, ranked};
+use super::judgement::Occasion;
 use super::reach::Touch;
 use super::reactions::Reactions;
 use super::size::Size;
@@ -129,7 +130,7 @@ impl<'g, 'a> Chooser<'g, 'a> {
     fn add_rare_faults(&mut self) {
         let episodes = self.grid.episodes().clone();
         for kind in EpisodeKind::ALL.into_iter().filter(|kind| kind.is_rare()) {
-            if !episodes.is_possible(kind) || episodes.rate(kind) > 0.0 {
+            if episodes.rate(kind) > 0.0 || !is_implied(kind, &episodes) {
                 continue;
             }
             if !kind.has_service() {
@@ -152,6 +153,10 @@ impl<'g, 'a> Chooser<'g, 'a> {
         let is_own = service.as_ref().is_none_or(|name| !self.is_dependency(name));
         let mut site = Site::new(Fault::Episode(kind), service, self.grid.screening);
 
+        if is_own && kind.part() == Some(Part::Service) {
+            site.occasion = Occasion::Outage;
+        }
+
         // A boot or a start would last into the end of a short run, and look like a collapse.
         let restarts = is_own && matches!(kind, EpisodeKind::HostDown | EpisodeKind::Outage);
         site.is_long = restarts || is_long(self.touches, &site);
@@ -172,8 +177,8 @@ impl<'g, 'a> Chooser<'g, 'a> {
                 // A screened run ends once its requests have settled, which is before any restart.
                 let name = Some(service.name.clone());
                 let mut site = Site::new(Fault::Episode(kind), name, Size::Whole);
-                site.is_idle = true;
-site.is_long = is_long(self.touches, &site);
+                site.occasion = Occasion::Idle;
+                site.is_long = is_long(self.touches, &site);
                 self.add(site);
             }
         }
@@ -209,7 +214,8 @@ site.is_long = is_long(self.touches, &site);
 
     fn add(&mut self, site: Site) {
         let is_broken_route = site.fault == Fault::Episode(EpisodeKind::BrokenRoute);
-        let cases = if is_broken_route { CASES_BROKEN_ROUTE } else { CASES_ADDED };
+        let cases =
+            if is_broken_route && site.length.is_none() { CASES_BROKEN_ROUTE } else { CASES_ADDED };
         self.choice.first_cases.push((self.grid.add(site), cases));
     }
 
@@ -231,6 +237,18 @@ site.is_long = is_long(self.touches, &site);
         let services = &self.grid.model.scenario().services;
         services.iter().any(|service| service.external && service.name == name)
     }
+}
+
+/// Whether a rare kind belongs to a model that does not list it: the same failure can happen
+/// elsewhere, so `episodes = { hang = 1 }` still means that nothing returns errors.
+fn is_implied(rare: EpisodeKind, episodes: &Episodes) -> bool {
+    // Older imports have errors only by chance.
+    let column = |kind: EpisodeKind| match kind.failure() {
+        Some(Failure::FailsByChance) => Some(Failure::Fails),
+        other => other,
+    };
+    let mut listed = EpisodeKind::ALL.into_iter().filter(|kind| episodes.rate(*kind) > 0.0);
+    episodes.is_possible(rare) && listed.any(|kind| column(kind) == column(rare))
 }
 
 fn touches_at<'t>(touches: &'t [Touch], site: &Site) -> impl Iterator<Item = &'t Touch> {
@@ -272,7 +290,7 @@ mod tests {
 
     use hms_inputs::{Inputs, Texts};
     use hms_machine::Seed;
-    use hms_scenario::model::grid::{Cell, Failure};
+    use hms_scenario::model::grid::Cell;
     use hms_trial::Detail;
 
     use super::*;
@@ -357,10 +375,11 @@ external = true
     }
 
     #[test]
-    fn a_rare_kind_is_tried_unless_its_rate_is_stated_as_zero() {
-        let tried = tried("[episodes]\nhang = 1\noutage = 0");
+    fn a_rare_kind_is_tried_unless_its_rate_is_zero_or_nothing_else_fails_in_that_way() {
+        let tried = tried("[episodes]\nerrors = 1\ndown = 1\noutage = 0");
         let has = |kind: EpisodeKind| kind.cells().iter().any(|cell| tried.contains(cell));
         assert!(has(EpisodeKind::BrokenRoute));
         assert!(!has(EpisodeKind::Outage) && !has(EpisodeKind::Gray));
+        assert!(has(EpisodeKind::HostDown) && !has(EpisodeKind::StuckRoute));
     }
 }
