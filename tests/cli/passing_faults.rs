@@ -88,7 +88,10 @@ fn less_time_for_a_check_than_the_owner_has_allowed_is_harm() {
     let bench = imported(&[("pods.yaml", PODS)]);
     let finding =
         harm(&bench, "pods.yaml", &PODS.replace("timeoutSeconds: 4", "timeoutSeconds: 1"));
-    assert_eq!(finding["sentence"], "More requests fail when the health checks of maps are slow.");
+    assert_eq!(
+        finding["sentence"],
+        "More requests fail when the health checks of maps are slow for 24 s."
+    );
 }
 
 fn check_patience_of_a_probe(size: &[&str]) {
