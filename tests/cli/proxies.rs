@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use serde_json::Value;
 
 use super::Bench;
-use super::export::{hms, read};
+use super::export::{HAPROXY, hms, read};
 use super::review::{MANIFESTS, imported};
 
 const NGINX: &str = "\
@@ -52,6 +52,18 @@ fn review(bench: &Bench, proxy: &str, verdict: &str) -> Value {
 fn with_retries_in(pattern: &str) -> String {
     let lines = "proxy_pass http://blog;\nproxy_next_upstream error timeout http_500 http_503;";
     NGINX.replace("server {", &format!("server {{\nlocation {pattern} {{\n{lines}\n}}"))
+}
+
+#[test]
+fn new_retries_are_judged_if_they_restate_the_redispatch_of_the_defaults() {
+    let bench = Bench::new();
+    let original = HAPROXY.replace("mode http", "mode http\n    option redispatch");
+    bench.write("lb.cfg", &original);
+    hms(&bench, "import lb.cfg --out my.toml").ok();
+
+    bench.write("lb.cfg", &format!("{original}    retries 5\n    option redispatch 1\n"));
+    let found = hms(&bench, "review my.toml --with lb.cfg --json --set episodes={down=1}").json();
+    assert!(!found["not_judged"].to_string().contains("does not reflect"), "{found:#}");
 }
 
 #[test]
