@@ -49,4 +49,5 @@ FAULTS = (
     Fault("broken-route", CATALOG.name, None, strength=1, at=4, length=15, route=LIST_ROUTE),
     Fault("broken-main-route", CATALOG.name, None, strength=1, at=4, length=15, route=BOOK_ROUTE),
     Fault("cache-down", CACHE, replica=None, strength=1, at=4, length=10),
+    Fault("broken-storefront", STOREFRONT.name, replica=0, strength=1, at=4, length=15),
 )

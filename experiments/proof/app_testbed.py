@@ -271,7 +271,8 @@ class Bookshop:
         self.database = f"{proxy}_{folder.name}".replace("-", "_")
         self.relay = Relay(postgres.port)
         self.redis = Redis(folder, cleanup)
-        self.broken_route_file = folder / "broken-route"
+        self.broken_file = folder / "broken"
+        """Names a route of the catalog, or a replica of the storefront, that fails at once."""
         self.ports = {
             service.port + offset: reserve_port(cleanup)
             for service in SERVICES
@@ -287,7 +288,7 @@ class Bookshop:
         self.folder.mkdir(parents=True, exist_ok=True)
         await self.postgres.sql(f"CREATE DATABASE {self.database} TEMPLATE postgres", "template1")
         await self.redis.start()
-        self.broken_route_file.write_text("")
+        self.broken_file.write_text("")
         collector = await listen(self.collect, self.cleanup)
         self.environment = self.postgres.environment | {
             "PATH": str(self.venv / "bin"),
@@ -295,7 +296,7 @@ class Bookshop:
             "PGPORT": str(await listen(self.relay.serve, self.cleanup)),
             "PGDATABASE": self.database,
             "REDIS_URL": self.redis.url,
-            "BROKEN_ROUTE_FILE": str(self.broken_route_file),
+            "BROKEN_FILE": str(self.broken_file),
             "CATALOG_URL": f"http://127.0.0.1:{self.ports[CATALOG.port]}",
             "DJANGO_SETTINGS_MODULE": "catalog.settings",
             "OTEL_EXPORTER_OTLP_ENDPOINT": f"http://127.0.0.1:{collector}",
@@ -325,6 +326,7 @@ class Bookshop:
             # The services share their packages, and neither should load the other's framework.
             "OTEL_PYTHON_DISABLED_INSTRUMENTATIONS": "flask" if service == CATALOG else "django",
             "PGAPPNAME": name,
+            "REPLICA": name,
         }
         process = Process(command.split(), self.folder / f"{name}.log", cwd=SOURCE, env=environment)
         self.cleanup.callback(process.end)
@@ -381,10 +383,10 @@ class Bookshop:
                 self.relay.delay = QUERY_DELAY + fault.strength
                 await asyncio.sleep(fault.length)
                 self.relay.delay = QUERY_DELAY
-            case "broken-route" | "broken-main-route":
-                self.broken_route_file.write_text(fault.route or "")
+            case "broken-route" | "broken-main-route" | "broken-storefront":
+                self.broken_file.write_text(fault.route or f"{fault.tier}-{fault.replica}")
                 await asyncio.sleep(fault.length)
-                self.broken_route_file.write_text("")
+                self.broken_file.write_text("")
             case "cache-down":
                 self.redis.process.end()
                 await asyncio.sleep(fault.length)

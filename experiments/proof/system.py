@@ -72,6 +72,7 @@ class Fault:
             "slow-queries": f"queries take {1000 * self.strength:g} ms longer",
             "broken-route": f"one route of {target} is broken",
             "broken-main-route": f"the busiest route of {target} is broken",
+            "broken-storefront": f"{target} fails at once",
             "cache-down": f"{target} is down for {self.length:g} s",
             "surge": f"{self.strength:g} times the load",
         }[self.kind]

@@ -48,6 +48,7 @@ def simulated_faults(fault: Fault) -> list[dict[str, Any]]:
         "cut-off": {"kind": "errors"},
         "broken-route": {"kind": "errors"},
         "broken-main-route": {"kind": "errors"},
+        "broken-storefront": {"kind": "errors"},
         "cache-down": {"kind": "errors"},
         "lock": {"kind": "hang"},
         "stall": {"kind": "hang"},

@@ -1,10 +1,11 @@
 """The pages of the bookshop: Flask renders what the catalog's API returns."""
 
 import os
+from pathlib import Path
 from typing import Any
 
 import requests
-from flask import Flask, render_template, request
+from flask import Flask, abort, render_template, request
 
 CATALOG = os.environ["CATALOG_URL"]
 
@@ -13,6 +14,8 @@ session = requests.Session()
 
 
 def call_catalog(method: str, path: str, form: dict[str, str] | None = None) -> Any:
+    if Path(os.environ["BROKEN_FILE"]).read_text() == os.environ["REPLICA"]:
+        abort(500)
     response = session.request(method, CATALOG + path, data=form, timeout=30)
     response.raise_for_status()
     return response.json()

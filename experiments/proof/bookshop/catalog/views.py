@@ -17,7 +17,7 @@ from .models import Book
 
 def fail_if_broken(route: str) -> None:
     """Stands for a bad release. The testbed names the route in a file."""
-    if Path(os.environ["BROKEN_ROUTE_FILE"]).read_text() == route:
+    if Path(os.environ["BROKEN_FILE"]).read_text() == route:
         raise RuntimeError(f"the testbed has broken {route}")
 
 
