@@ -59,6 +59,13 @@ fn ejection_is_harm_when_one_route_is_broken() {
 }
 
 #[test]
+fn a_check_that_admits_replicas_much_later_is_harm_after_all_have_failed() {
+    let bench = imported(&[("spans.csv", &spans("web")), ("haproxy.cfg", PROXY)]);
+    let finding = harm(&bench, "haproxy.cfg", &PROXY.replace(" check", " check rise 7"));
+    assert_eq!(finding["harm"], "errors", "{finding}");
+}
+
+#[test]
 fn slow_checks_last_long_enough_for_the_changed_probe_to_act() {
     let bench = imported(&[("spans.csv", &spans("maps")), ("pods.yaml", PODS)]);
     let finding = harm(&bench, "pods.yaml", &PODS.replace("Seconds: 8", "Seconds: 1"));
@@ -78,4 +85,9 @@ fn a_workload_without_requests_is_judged_by_its_restarts() {
 
     bench.write("pods.yaml", &files(&worker.replace("Seconds: 8", "Seconds: 9")));
     bench.hms(&["review", "my.toml", "--with", "pods.yaml"]).ok();
+
+    // The rare faults stay at the only service that the episodes name.
+    let only = "episodes={down=1,service='worker'}";
+    bench.write("pods.yaml", &files(&worker).replace("Seconds: 8", "Seconds: 9"));
+    bench.hms(&["review", "my.toml", "--with", "pods.yaml", "--set", only]).ok();
 }

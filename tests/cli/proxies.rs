@@ -120,6 +120,17 @@ fn harm_is_not_judged_if_an_unread_line_could_prevent_it() {
 }
 
 #[test]
+fn neither_an_old_rewrite_nor_the_backup_of_another_upstream_excuses_harm() {
+    let old = "location /old/ {\nrewrite ^/old(.*) $1 break;\nproxy_pass http://blog;\n}";
+    let original = NGINX.replace("server {", &format!("server {{\n{old}"))
+        + "upstream mail {\nserver 127.0.0.1:25;\n}\n";
+    let changed = original
+        .replace("location / {", "location / {\nproxy_read_timeout 5ms;")
+        .replace(":25;", ":25;\nserver 127.0.0.1:26 backup;");
+    review(&behind(&original), &changed, "harm");
+}
+
+#[test]
 fn a_broken_file_is_named_with_its_line() {
     let bench = behind(NGINX);
     bench.write("proxy/static.conf", "server {\n  listen 81;\n  root /www\n}\n");

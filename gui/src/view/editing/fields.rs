@@ -80,15 +80,7 @@ const IMPORTED: &str = "# Written by `hms import`";
 const ASSUMED_DEFAULTS: [&str; 4] = ["queue", "startup", "abandoned", "health"];
 
 /// The label of a key of the scenario.
-fn label(key: &str) -> String {
-    let Some(kind) = EpisodeKind::ALL.into_iter().find(|kind| kind.name() == key) else {
-        return fixed_label(key).to_owned();
-    };
-    let (first, rest) = kind.clause().split_at(1);
-    first.to_uppercase() + rest
-}
-
-fn fixed_label(key: &str) -> &str {
+fn label(key: &str) -> &str {
     match key {
         "replicas" => "Replicas",
         "workers" => "Workers per replica",
@@ -187,7 +179,12 @@ impl<'a> Fields<'a> {
         let mut rates = Vec::new();
         if let Some(all) = &scenario.episodes {
             for kind in EpisodeKind::ALL {
-                rates.extend(self.stated(episodes, kind.name(), Some(all.rate(kind).to_string())));
+                // A rare kind without a rate is still tried, so a field with 0 would mislead.
+                let default = (!kind.is_rare()).then(|| all.rate(kind).to_string());
+                let field = self.stated(episodes, kind.name(), default);
+                let (first, rest) = kind.clause().split_at(1);
+                let label = first.to_uppercase() + rest;
+                rates.extend(field.map(|field| Field { label, ..field }));
             }
         }
         vec![
@@ -472,7 +469,7 @@ impl<'a> Fields<'a> {
         };
         Some(Field {
             key: Key::Scenario(vec![place], path),
-            label: label(&key),
+            label: label(&key).to_owned(),
             value,
             input: input(&key, schema),
             assumed: comment.or(is_assumed.then_some("")).map(str::to_owned),

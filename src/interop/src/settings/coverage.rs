@@ -13,7 +13,8 @@ pub struct Coverage {
     /// without secrets.
     pub without_settings: BTreeMap<Place, String>,
     /// The lines that the model lacks, although they can save a request that would fail.
-    pub unread_remedies: BTreeSet<Place>,
+    /// Each has the service whose calls it concerns, if that is known.
+    pub unread_remedies: BTreeMap<Place, Option<String>>,
     /// The rules of which the model cannot tell which requests they take.
     pub undecided: Vec<UndecidedRule>,
 }

@@ -51,21 +51,27 @@ pub(super) fn doubts(new: &Lock, differences: &[Difference<'_>], groups: &[Group
                 FILTERS.iter().find(|(part, _)| added.field.path.contains(part))
         {
             doubts.push(Doubt::new(text, &added.place, groups, |edit| edit.topic() == *topic));
-        } else if new.coverage.unread_remedies.contains(&added.place) && !added.is_followed_line() {
-            doubts.push(Doubt::new(text, &added.place, groups, |_| true));
+        } else if let Some(service) = new.coverage.unread_remedies.get(&added.place)
+            && !added.is_followed_line()
+        {
+            let concerns = |edit: &Edit| service.is_none() || edit.service() == service.as_deref();
+            doubts.push(Doubt::new(text, &added.place, groups, concerns));
         }
     }
     doubts.retain(|doubt| !doubt.changes.is_empty());
     doubts.dedup_by(|doubt, earlier| doubt.changes == earlier.changes);
 
-    // These count even if they are old, since they decide which calls get a new value.
+    // These prevent a pass even if they are old, since they decide which calls get a new value. But
+    // most files have such a rule, so only a new one puts harm in doubt.
     let text = "HMS cannot tell which requests this rule takes, which could reverse the verdict.";
     for rule in &new.coverage.undecided {
         let concerns = |edit: &Edit| {
             edit.service() == Some(&rule.service) && rule.keys.contains(&edit.key.as_str())
         };
         if groups.iter().flat_map(|group| &group.edits).any(concerns) {
-            doubts.push(Doubt::new(text, &rule.place, groups, concerns));
+            let is_new =
+                differences.iter().any(|added| added.is_in(new) && added.place == rule.place);
+            doubts.push(Doubt::new(text, &rule.place, groups, |edit| is_new && concerns(edit)));
         }
     }
     doubts

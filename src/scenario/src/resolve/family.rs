@@ -265,7 +265,9 @@ impl Resolver<'_> {
         ];
         let mut excluded = EpisodeKind::ALL.to_vec();
         excluded.retain(|kind| rates[*kind as usize] == Some(0.0));
-        let is_empty = rates.iter().all(Option::is_none);
+        let is_empty = EpisodeKind::ALL.iter().all(|kind| {
+            rates[*kind as usize].is_none() || (kind.is_rare() && excluded.contains(kind))
+        });
         let rates = EpisodeKind::ALL
             .map(|kind| rates[kind as usize].unwrap_or(f64::from(is_empty && kind.is_default())));
         for (kind, rate) in EpisodeKind::ALL.into_iter().zip(rates) {

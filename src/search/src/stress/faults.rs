@@ -392,7 +392,7 @@ impl FaultSpace {
         let (kind, parameter) = match site.kind {
             Kind::HostDown => ("crash", None),
             Kind::Outage if self.original.scenario().services[site.at].external => ("outage", None),
-Kind::Down | Kind::Outage => ("replica_down", None),
+            Kind::Down | Kind::Outage => ("replica_down", None),
             Kind::FailFast | Kind::BrokenService | Kind::BrokenRoute => ("errors", None),
             Kind::Errors | Kind::Gray => ("gray", Some(("errors", strength.into()))),
             Kind::FlakyRoute => ("errors", Some(("share", strength.into()))),

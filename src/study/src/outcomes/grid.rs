@@ -157,13 +157,12 @@ impl Site {
         }
     }
 
-    /// The `[episodes]` that draw only the faults of an added site, as an inline table.
-    fn episodes(&self) -> String {
+    /// The `[episodes]` that draw only the faults of an added site, as an inline table. They name
+    /// the service only if no seed would draw it otherwise, so that sites can share their model.
+    fn episodes(&self, of_model: &Episodes) -> String {
         let mut keys = vec![format!("{}=1", self.fault.name())];
-        keys.extend(limits(
-            self.length,
-            self.service.as_deref().filter(|_| self.occasion == Occasion::Idle),
-        ));
+        let is_named = self.occasion == Occasion::Idle || of_model.service.is_some();
+        keys.extend(limits(self.length, self.service.as_deref().filter(|_| is_named)));
         format!("{{{}}}", keys.join(","))
     }
 }
@@ -394,7 +393,7 @@ impl<'a> Grid<'a> {
         let mut sets = sets(&self.model, site.fault, self.measured_time(site));
         if site.is_added {
             sets.retain(|(path, _)| path != "episodes");
-            sets.insert(0, ("episodes".to_owned(), site.episodes()));
+            sets.insert(0, ("episodes".to_owned(), site.episodes(self.episodes())));
         }
         sets
     }

@@ -115,7 +115,7 @@ pub enum Occasion {
     Fault,
     /// A fault that passes by itself, at a workload that gets no requests.
     Idle,
-    /// A rare fault that takes out all replicas of one of the user's own services.
+    /// A rare fault that takes out all replicas of a service, which gets a new health check.
     Outage,
 }
 

@@ -183,7 +183,9 @@ fn share_nothing_else(model: &Inputs) -> bool {
     let busy: f64 = demands.map(|(operation, rate)| rate * operation.work.mean() / 1e9).sum();
     let cores: f64 = scenario.cluster.hosts.iter().map(|host| f64::from(host.cores)).sum();
     let is_own_stack = model.stack().systems.is_empty() || model.stack().health.enabled;
-    let has_faults = !scenario.faults.is_empty() || scenario.swarm.is_some();
+    let episodes = model.stated_scenario().episodes.as_ref();
+    let names_a_service = episodes.is_some_and(|episodes| episodes.service.is_some());
+    let has_faults = names_a_service || !scenario.faults.is_empty() || scenario.swarm.is_some();
     !is_own_stack && !has_faults && busy < CPU_SHARED_FROM * cores
 }
 

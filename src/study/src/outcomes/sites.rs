@@ -4,7 +4,9 @@ use hms_machine::Duration;
 use hms_machine::sort::SharedSort;
 use hms_scenario::model::grid::{Failure, Length, Part};
 use hms_scenario::model::{EpisodeKind, Episodes};
-use hms_settings::{CounterCase, Key};
+use hms_settings::{CounterCase, Key, Value};
+use hms_stack::overrides::Scope;
+use hms_trial::settings::effective;
 
 use super::grid::{Fault, Grid, Side, Site, ranked};
 use super::judgement::Occasion;
@@ -51,7 +53,7 @@ pub(super) struct Choice {
 /// Chooses the sites and the length of their runs, and adds those that the grid lacks.
 pub(super) fn choose(grid: &mut Grid<'_>, sides: [Side; 2], touches: &[Touch]) -> Choice {
     let reactions = Reactions::new(sides.map(|side| grid.version(side)), touches);
-    let mut chooser = Chooser::new(grid, touches);
+    let mut chooser = Chooser::new(grid, sides, touches);
     if chooser.grid.reach.has_users(chooser.grid.model.scenario()) {
         chooser.add_likely_faults();
         chooser.add_rare_faults();
@@ -73,6 +75,7 @@ pub(super) fn choose(grid: &mut Grid<'_>, sides: [Side; 2], touches: &[Touch]) -
 
 struct Chooser<'g, 'a> {
     grid: &'g mut Grid<'a>,
+    sides: [Side; 2],
     touches: &'g [Touch],
     /// The changed services, the busiest first.
     changed: Vec<String>,
@@ -82,7 +85,7 @@ struct Chooser<'g, 'a> {
 }
 
 impl<'g, 'a> Chooser<'g, 'a> {
-    fn new(grid: &'g mut Grid<'a>, touches: &'g [Touch]) -> Self {
+    fn new(grid: &'g mut Grid<'a>, sides: [Side; 2], touches: &'g [Touch]) -> Self {
         let scenario = grid.model.scenario();
         let rates = scenario.services.iter().zip(scenario.request_rates());
         let by_rate = ranked(rates, |(_, rates)| rates.iter().sum());
@@ -93,7 +96,7 @@ impl<'g, 'a> Chooser<'g, 'a> {
         others.shared_sort_by_key(|name| grid.reach.distance(name));
         let neighbours = others.partition_point(|name| grid.reach.distance(name) == 1);
         others.truncate(neighbours + OTHER_SERVICES_MAX);
-        Chooser { grid, touches, changed, others, choice: Choice::default() }
+        Chooser { grid, sides, touches, changed, others, choice: Choice::default() }
     }
 
     /// The model's own episodes.
@@ -153,7 +156,7 @@ impl<'g, 'a> Chooser<'g, 'a> {
         let is_own = service.as_ref().is_none_or(|name| !self.is_dependency(name));
         let mut site = Site::new(Fault::Episode(kind), service, self.grid.screening);
 
-        if is_own && kind.part() == Some(Part::Service) {
+        if is_own && kind.part() == Some(Part::Service) && self.gets_a_check(&site) {
             site.occasion = Occasion::Outage;
         }
 
@@ -162,6 +165,20 @@ impl<'g, 'a> Chooser<'g, 'a> {
         site.is_long = restarts || is_long(self.touches, &site);
         site.length = site.is_long.then_some(RARE_LENGTH);
         self.add(site);
+    }
+
+    /// Whether the change switches a health check of the site's service on.
+    fn gets_a_check(&self, site: &Site) -> bool {
+        let Some(name) = site.service.clone() else { return false };
+        let calls = Scope::Calls { from: None, to: Some(name.clone()), operation: None };
+        let checks = [(calls, "active_check.enabled"), (Scope::Service(name), "probes.readiness")];
+        checks.iter().any(|(scope, key)| {
+            let values = self.sides.map(|side| {
+                let version = self.grid.version(side);
+                effective(version.scenario(), version.stack(), scope, key)
+            });
+            values == [false, true].map(|is_on| Some(Value::Switch(is_on)))
+        })
     }
 
     /// No error rate shows what a change does to a worker or an operator, but its restarts do.
@@ -174,6 +191,9 @@ impl<'g, 'a> Chooser<'g, 'a> {
                 continue;
             }
             for kind in IDLE_KINDS {
+                if !self.grid.episodes().is_possible(kind) {
+                    continue;
+                }
                 // A screened run ends once its requests have settled, which is before any restart.
                 let name = Some(service.name.clone());
                 let mut site = Site::new(Fault::Episode(kind), name, Size::Whole);

@@ -307,7 +307,7 @@ fn read_line<'a>(
         ("use_backend" | "use-server", _) | ("http-request", "set-timeout" | "cache-use")
     );
     if is_remedy {
-        found.coverage.unread_remedies.insert(line.place());
+        found.coverage.unread_remedies.insert(line.place(), None);
     }
 
     let options = &mut backend.options;

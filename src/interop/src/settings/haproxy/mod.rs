@@ -106,10 +106,7 @@ fn read_backend(backend: &Backend<'_>, operations: &Operations, found: &mut Syst
     let header = backend.section.header.place();
     let (active, spare): (Vec<&Server>, Vec<&Server>) = (backend.servers.iter())
         .partition(|server| !server.options.is_backup && !server.options.is_disabled);
-    for server in spare {
-        if !server.options.is_disabled {
-            found.coverage.unread_remedies.insert(server.line.place());
-        }
+    for server in &spare {
         let text = format!("a backup or disabled server of `{name}`");
         note(found, NoteKind::Ignored, server.line.place(), text);
     }
@@ -129,6 +126,10 @@ fn read_backend(backend: &Backend<'_>, operations: &Operations, found: &mut Syst
         ..declare_backend(name, &addresses, &found.operations)
     };
     let known = operations.of(&service);
+    let in_model = known.first().map_or(name, |operation| &operation.service);
+    for backup in spare.iter().filter(|server| !server.options.is_disabled) {
+        found.coverage.unread_remedies.insert(backup.line.place(), Some(in_model.to_owned()));
+    }
     let protocol = protocol(backend, &servers, known, found);
     found.services.push(DeclaredService { protocol, ..service });
     let first_setting = found.settings.len();

@@ -83,7 +83,8 @@ impl Calls<'_> {
             });
             if may_be_taken {
                 let lines = local_settings(route).chain([route.location]);
-                found.coverage.unread_remedies.extend(lines.map(Directive::place));
+                let remedies = lines.map(|line| (line.place(), Some(known[0].service.clone())));
+                found.coverage.unread_remedies.extend(remedies);
             }
             return;
         }

@@ -81,6 +81,8 @@ impl Locations<'_> {
         let positions: Vec<Vec<usize>> =
             targets.iter_mut().map(|target| self.locate(target, only_posts)).collect();
         let has_changes = targets.iter().any(|target| KEYS.iter().any(|key| target.wants(key)));
+        let tested: Vec<usize> =
+            positions.iter().flatten().map(|at| self.service.routes[*at].0.block).collect();
 
         for (position, (route, policy)) in self.service.routes.iter().enumerate() {
             let mut needs: Vec<Need> = (targets.iter_mut().zip(&positions))
@@ -98,7 +100,7 @@ impl Locations<'_> {
                 self.export
                     .remark("`proxy_read_timeout` also closes WebSockets that are idle so long.");
             }
-            self.write_common(route, &mut needs);
+            self.write_common(route, &mut needs, &tested);
             self.write_nested(route, &mut needs);
         }
     }
@@ -126,8 +128,15 @@ impl Locations<'_> {
         }
         self.check_methods(target, policy, only_posts);
 
-        let mut positions = [vec![passage.modelled()], passage.taken, passage.undecided].concat();
+        let modelled = passage.modelled();
+        let mut positions = [vec![modelled], passage.taken, passage.undecided].concat();
         positions.retain(|at| routes[*at].1 == *policy && routes[*at].0.upgrades == route.upgrades);
+        let mut reached = vec![modelled];
+        for call in &target.calls {
+            let passage = Passage::of(self.all, self.service, call.wire.path.as_deref());
+            reached.extend(passage.taken.into_iter().chain(passage.undecided));
+        }
+        positions.retain(|at| reached.contains(at));
         positions
     }
 
@@ -183,14 +192,31 @@ impl Locations<'_> {
     }
 
     /// Writes the arguments on which the needs agree into the location, and leaves them the others.
-    fn write_common(&mut self, route: &Route<'_>, needs: &mut [Need<'_>]) {
+    /// `tested` are the blocks of the locations that simulated calls to this upstream take.
+    fn write_common(&mut self, route: &Route<'_>, needs: &mut [Need<'_>], tested: &[usize]) {
         for directive in 0..MODELLED.len() {
             let mut concerned = needs.iter().filter(|need| need.depends_on(directive));
             let first = concerned.next().or(needs.first());
-            let common =
+            let mut common =
                 (first.and_then(|need| need.arguments[directive].clone())).filter(|text| {
                     concerned.all(|need| need.arguments[directive].as_ref() == Some(text))
                 });
+
+            // A location within this one would inherit the value, and might then repeat its writes.
+            if common.is_some()
+                && let Some(heir) = self.untested_heir(route, directive, tested)
+            {
+                common = None;
+                let reason = format!(
+                    "the location at {} would inherit it untested: state `{}` there",
+                    heir.location.place(),
+                    name_of(route, directive)
+                );
+                for need in needs.iter_mut().filter(|need| !need.target.is_operation()) {
+                    need.reject(directive, &reason, self.export);
+                    need.arguments[directive] = None;
+                }
+            }
 
             if let Some(text) = &common
                 && let Err(reason) = self.set_directive(route, directive, text)
@@ -203,6 +229,24 @@ impl Locations<'_> {
                 need.arguments[directive] = None;
             }
         }
+    }
+
+    /// A location within `outer` that inherits a directive from it, and is not among the `tested`.
+    fn untested_heir(
+        &self,
+        outer: &Route<'_>,
+        directive: usize,
+        tested: &[usize],
+    ) -> Option<&Route<'_>> {
+        let origin = |route: &Route<'_>| {
+            route.settings[directive].map(|stated| (stated.place(), stated.span()))
+        };
+        self.all.routes.iter().find(|inner| {
+            !tested.contains(&inner.block)
+                && inner.module == outer.module
+                && self.all.ancestry(inner).any(|block| block == outer.block)
+                && origin(inner) == origin(outer)
+        })
     }
 
     /// Sets a directive of [`MODELLED`] in a location, or says why it cannot.

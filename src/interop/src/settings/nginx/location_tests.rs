@@ -91,6 +91,24 @@ fn reads_get_locations_of_their_own_only_beside_a_write_that_nginx_would_repeat(
 }
 
 #[test]
+fn a_location_that_no_simulated_request_takes_inherits_no_retries() {
+    let calls = ["GET /cart", "PUT /pay"].map(request);
+    let whole = crate::settings::Scope::calls_to("api");
+    for (scope, inner, is_exported) in [
+        (&calls[0].scope(), "", true),
+        (&whole, "", false),
+        (&whole, "proxy_next_upstream error;", true),
+    ] {
+        let files = site(&format!("{PASS}\nlocation /pay {{ {PASS} {inner} }}"), "");
+        let export =
+            export(System::Nginx, &files, &calls[..1], &changes(scope, &[("retry.errors", ON)]));
+        assert_eq!(export.unsupported.is_empty(), is_exported, "{export:?}");
+        let found = import_for(&patched(&files, &export), &calls);
+        assert_eq!(switches(&found.settings, &calls, "retry.errors"), [is_exported, false]);
+    }
+}
+
+#[test]
 fn a_second_export_edits_the_locations_of_the_first() {
     let calls = ["GET /cart", "PUT /name"].map(request);
     let first = round_trip(System::Nginx, &site(PASS, ""), &calls, &[("retry.errors", ON)]);

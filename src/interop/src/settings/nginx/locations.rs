@@ -134,7 +134,7 @@ impl<'a> Routes<'a> {
     }
 
     /// A location, and the blocks around it up to its server.
-    fn ancestry(&self, route: &Route<'_>) -> impl Iterator<Item = usize> {
+    pub(super) fn ancestry(&self, route: &Route<'_>) -> impl Iterator<Item = usize> {
         std::iter::successors(Some(route.block), |block| self.blocks[*block].parent)
     }
 

@@ -101,10 +101,7 @@ fn read_service(
 ) -> Result<(), BadInput> {
     let (spare, active): (Vec<&Directive>, Vec<&Directive>) = (service.directives("server"))
         .partition(|server| has_word(server, "backup") || has_word(server, "down"));
-    for server in spare {
-        if !has_word(server, "down") {
-            found.coverage.unread_remedies.insert(server.place());
-        }
+    for server in &spare {
         let text = format!("a server of `{name}` that is a backup or down");
         note(found, NoteKind::Ignored, server.place(), text);
     }
@@ -121,6 +118,10 @@ fn read_service(
         ..declare_backend(name, &addresses, &found.operations)
     };
     let known = operations.of(&declared);
+    let in_model = known.first().map_or(name, |operation| &operation.service);
+    for backup in spare.iter().filter(|server| !has_word(server, "down")) {
+        found.coverage.unread_remedies.insert(backup.place(), Some(in_model.to_owned()));
+    }
     let protocol = declared.protocol.or(protocol_of(known));
     found.services.push(declared);
     let first_setting = found.settings.len();

@@ -181,7 +181,7 @@ impl<'a> Walker<'a, '_> {
         self.result.blocks.push(own);
         for directive in directives {
             if is_remedy(directive) {
-                self.found.coverage.unread_remedies.insert(directive.place());
+                self.found.coverage.unread_remedies.insert(directive.place(), None);
             }
             match (directive.word(0), split_module(directive), owner) {
                 ("location", ..) => {
@@ -260,7 +260,7 @@ impl<'a> Walker<'a, '_> {
             if matching.is_empty() && !pattern.ends_with("mime.types") {
                 let text = "an `include` of files that were not given, or that have no settings";
                 self.ignore(directive, text.to_owned());
-                self.found.coverage.unread_remedies.insert(directive.place());
+                self.found.coverage.unread_remedies.insert(directive.place(), None);
             }
             for index in matching {
                 self.is_included[index] = true;

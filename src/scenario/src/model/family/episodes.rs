@@ -230,7 +230,7 @@ impl Episodes {
                 // A busy route is drawn far more often, since only its errors come in a row.
                 let routes = &self.routes[service.index()];
                 let weight = |route: &Route| route.share * route.share;
-let mut left = uniform * routes.iter().map(weight).sum::<f64>();
+                let mut left = uniform * routes.iter().map(weight).sum::<f64>();
                 let drawn = routes.iter().find(|route| {
                     left -= weight(route);
                     left < 0.0
