@@ -92,7 +92,6 @@ fn retries_are_offered_only_for_a_path_that_no_repeatable_write_shares() {
 }
 
 #[test]
-#[ignore = "takes a minute"]
 fn a_search_for_nginx_retries_the_reads_beside_a_get_that_writes() {
     let bench = behind(NGINX);
     let model = read(&bench, "my.toml");
