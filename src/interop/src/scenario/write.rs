@@ -19,6 +19,10 @@ use crate::settings::{Autoscaler, DeclaredService};
 
 const REPLICAS_PER_HOST: u64 = 8;
 const ZONES: u64 = 3;
+/// The share of the cases with few workers. They must be tried, since they punish retries and hasty
+/// probes. But if every case had them, a large model would nearly always have a bottleneck. A review
+/// can miss harm in less than a fifth of its cases, so this is more.
+const FEW_WORKERS: &str = "33.3 %";
 /// The defaults of a scenario.
 const HOST_CORES: f64 = 4.0;
 const HOST_MEMORY: Bytes = Bytes::from_mib(16 << 10);
@@ -311,6 +315,10 @@ impl Writer<'_> {
         }
         out.set_with("zones", zones, "assumed");
         out.set_with("nodes", nodes.next_multiple_of(zones), "assumed");
+        let mut workers = plan.services.iter().map(|service| &service.ranges.workers);
+        if workers.any(|range| range.low < range.high) {
+            out.set_with("few_workers", quoted(FEW_WORKERS), "assumed: of all cases");
+        }
         let largest =
             plan.services.iter().filter_map(|service| service.declared?.memory_limit).max();
         // Twice what the replicas need, so that a search can add some.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::defaults;
 use super::{RandomValue, Reference};
 use crate::limits;
-use crate::quantity::{ByteRate, SignedTime, Size, Time};
+use crate::quantity::{ByteRate, Share, SignedTime, Size, Time};
 
 /// The cluster: regions contain zones, zones contain racks, and racks contain hosts. Every host is
 /// one node.
@@ -34,6 +34,10 @@ pub struct Cluster {
     /// Number of nodes in the whole cluster, including those that join later.
     #[schemars(range(min = 1, max = limits::NODES_MAX))]
     pub nodes: u32,
+    /// Share of the cases that draw `workers` from their whole ranges, which favours few workers.
+    /// The others give every service at least half of its highest number. Default: all cases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub few_workers: Option<Share>,
     /// Properties of every host.
     #[serde(default)]
     pub host: Host,

@@ -69,7 +69,17 @@ pub(super) enum Level {
 
 impl Resolver<'_> {
     pub(super) fn cluster(&mut self, cluster: file::Cluster, place: &Place) -> model::Cluster {
-        let file::Cluster { regions, zones, racks, nodes, host, r#override, join, leave } = cluster;
+        let file::Cluster {
+            regions,
+            zones,
+            racks,
+            nodes,
+            few_workers: _,
+            host,
+            r#override,
+            join,
+            leave,
+        } = cluster;
         let regions = self.counted(regions, 1, "region", &place.key("regions"));
         let zone_names = self.children(zones, &regions, "z", &place.key("zones"));
         let zone_full: Vec<String> = zone_names.iter().map(|(name, _)| name.clone()).collect();

@@ -97,6 +97,7 @@ pub(crate) fn resolve(
         resolver.report.value(&root.key("name"), problem);
     }
     let run = resolver.run(run, &root.key("run"));
+    let few_workers = cluster.few_workers.map(|share| share.0.get());
     let cluster = resolver.cluster(cluster, &root.key("cluster"));
     let network = resolver.network(network, &cluster, &root.key("network"));
     let service_ranges = (0..)
@@ -122,7 +123,7 @@ pub(crate) fn resolve(
         faults,
         swarm,
         episodes: None,
-        family: model::Family { services: Vec::new(), loads: load_ranges },
+        family: model::Family { services: Vec::new(), loads: load_ranges, few_workers },
         slos,
     };
     if resolver.report.is_empty() {

@@ -95,10 +95,9 @@ fn two_workers_get_the_service_time_of_the_closed_form() {
 }
 
 #[test]
-fn the_utilization_is_uniform_in_a_third_of_the_cases_and_busy_services_come_together() {
+fn the_utilization_is_uniform_and_busy_services_come_together() {
     let calm = shop(&[]).calm();
-    let cases: Vec<_> = (0..6_000).map(|seed| calm.drawn(Seed(seed)).unwrap()).collect();
-    // As a share of that third, which has all cases with few workers.
+    let cases: Vec<_> = (0..2_000).map(|seed| calm.drawn(Seed(seed)).unwrap()).collect();
     let share = |web, db| {
         let is_within =
             |case: &&Scenario| case.services[1].workers <= web && case.services[2].workers <= db;
@@ -106,6 +105,14 @@ fn the_utilization_is_uniform_in_a_third_of_the_cases_and_busy_services_come_tog
     };
     assert!((share(100, 2) - 0.34).abs() < 0.04 && (share(100, 3) - 0.51).abs() < 0.04);
     assert!(share(5, 3) > share(5, 100) * share(100, 3) + 0.04);
+}
+
+#[test]
+fn only_the_stated_share_of_the_cases_has_few_workers() {
+    let calm = shop(&[("cluster.few_workers", "0.25")]).calm();
+    let cases = (0..2_000).map(|seed| calm.drawn(Seed(seed)).unwrap());
+    let tight = cases.filter(|case| case.services[1..3].iter().any(|service| service.workers < 50));
+    assert!((tight.count() as f64 / 2_000.0 - 0.25).abs() < 0.03);
 }
 
 #[test]

@@ -1,6 +1,5 @@
 //! Draws the assumed values of a seed.
 //!
-//! Two cases in three give every service at least half of its highest number of `workers`.
 //! For `workers` and `work`, the utilization is uniform. `queue` is uniform in its logarithm, and
 //! the other values are uniform. Fixing one value leaves the other draws as they are. Only a `peak`
 //! above 1 links them: within their ranges, workers rise and work falls until a traced service is
@@ -26,10 +25,6 @@ const TIGHT: Purpose = Purpose::named("family/tight");
 const PEAK_UTILIZATION_MAX: f64 = 0.8;
 /// One team sizes many services alike: with this chance, one is as busy as the case is in general.
 const COMMON_CHANCE: f64 = 0.5;
-/// The share of cases that draw workers from their whole ranges. Few workers must be tried, since
-/// they punish retries and hasty probes. But if every case drew so, a large model would nearly always
-/// have a bottleneck. A review can miss harm in less than a fifth of its cases, so this is more.
-const TIGHT_CHANCE: f64 = 1.0 / 3.0;
 /// Queueing below this share of the latency leaves the waits as they are.
 const QUEUEING_MIN: f64 = 1e-4;
 
@@ -45,6 +40,7 @@ pub(super) fn values(stated: &Scenario, seed: Seed) -> (Scenario, Vec<Assumption
         peak = peak.max(draws.load(ranges, load));
         assumptions.append(&mut draws.made);
     }
+    let is_tight = streams.draw(TIGHT, 0, 0).uniform() < stated.family.few_workers.unwrap_or(1.0);
     // By how many seconds each service is slower at the peak than in the traces.
     let mut slowdowns = vec![0.0; case.services.len()];
     let mut by_service = vec![Vec::new(); case.services.len()];
@@ -54,7 +50,7 @@ pub(super) fn values(stated: &Scenario, seed: Seed) -> (Scenario, Vec<Assumption
         let in_calls =
             ranges.callees.iter().map(|(callee, times)| times * slowdowns[*callee]).sum();
         let at_peak = draws.work(ranges, service, peak).map(|calm| AtPeak { calm, peak, in_calls });
-        draws.workers(ranges, service, at_peak);
+        draws.workers(ranges, service, at_peak, is_tight);
         draws.behaviour(ranges, service);
         draws.node_pool(ranges, service);
         if let Some(at_peak @ AtPeak { calm, .. }) = at_peak {
@@ -219,9 +215,15 @@ impl Draws {
         ranges.calm.map(|calm| Queue { wait: (calm.wait - added / 1e9).max(0.0), ..calm })
     }
 
-    fn workers(&mut self, ranges: &ServiceRanges, service: &mut Service, at_peak: Option<AtPeak>) {
+    /// Only a case that `is_tight` draws fewer than half of the highest number.
+    fn workers(
+        &mut self,
+        ranges: &ServiceRanges,
+        service: &mut Service,
+        at_peak: Option<AtPeak>,
+        is_tight: bool,
+    ) {
         let Some(ends @ [low, high]) = ranges.workers else { return };
-        let is_tight = self.streams.draw(TIGHT, 0, 0).uniform() < TIGHT_CHANCE;
         let low = if is_tight { low } else { low.max(high / 2) };
 
         // The utilization is uniform. Rounding down gives the low end its share.

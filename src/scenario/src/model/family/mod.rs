@@ -84,6 +84,8 @@ pub struct Family {
     pub(crate) services: Vec<ServiceRanges>,
     /// The loads with ranges or a peak.
     pub(crate) loads: Vec<LoadRanges>,
+    /// The share of the cases that draw workers from their whole ranges; `None`: all.
+    pub(crate) few_workers: Option<f64>,
 }
 
 /// The ends of each range are in order, and differ.
