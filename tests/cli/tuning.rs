@@ -192,6 +192,18 @@ fn the_genes_are_the_settings_that_the_baselines_system_has() {
 }
 
 #[test]
+fn our_stack_is_offered_all_its_balancers_and_a_proxy_only_those_that_it_has() {
+    let bench = bench_with(SCENARIO);
+    for (stack, is_offered) in [("default", true), ("istio", false), ("envoy", false)] {
+        let plan = ["evolve", "mine.toml", "--genes", "balancing", "--dry-run", "--from", stack];
+        let genes = bench.hms(&plan).ok().replace('_', " ");
+        for balancer in ["least outstanding", "peak ewma"] {
+            assert_eq!(genes.contains(balancer), is_offered, "{stack}: {genes}");
+        }
+    }
+}
+
+#[test]
 fn no_gene_retries_a_request_that_would_repeat_a_call_that_is_not_idempotent() {
     let retried_by_users = |scenario: &str| {
         let plan = bench_with(scenario).hms(&["evolve", "mine.toml", "--dry-run", "--json"]).json();

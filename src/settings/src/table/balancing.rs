@@ -28,6 +28,10 @@ fn with_room_to_eject(row: Setting) -> Setting {
     row.goes_with(&[("outlier.ejected_share", Value::Real(0.5))]).weight(1.5)
 }
 
+fn with_envoys_balancers(row: Setting) -> Setting {
+    row.values(Choices(&["random", "round_robin", "power_of_two"]))
+}
+
 fn with_least_connections(row: Setting) -> Setting {
     row.values(Choices(&["round_robin", "power_of_two", "least_outstanding"])).weight(1.0)
 }
@@ -37,7 +41,7 @@ pub(super) static ROWS: &[Setting] = &[
         "balancing.choice",
         "load balancing",
         Callee,
-        Choices(&["random", "round_robin", "power_of_two"]),
+        Choices(&["random", "round_robin", "power_of_two", "peak_ewma", "least_outstanding"]),
     )
     .costs(In(&[SlowReplica]), In(&[Gray]))
     .weight(0.5)
@@ -56,7 +60,8 @@ pub(super) static ROWS: &[Setting] = &[
                     ("UNSPECIFIED", "power_of_two"),
                 ]),
             )
-            .position(0),
+            .position(0)
+            .with(with_envoys_balancers),
         EnvoyCluster
             .at(
                 &["lb_policy"],
@@ -67,7 +72,7 @@ pub(super) static ROWS: &[Setting] = &[
                 ]),
             )
             .position(0)
-            .with(|row| row.weight(1.5)),
+            .with(|row| with_envoys_balancers(row).weight(1.5)),
         HaproxyBackend
             .at(
                 &["balance"],
