@@ -160,6 +160,41 @@ fn three_algorithms_are_compared_over_five_search_seeds_by_one_command() {
     );
 }
 
+/// The time to suspect is a sphere function of seven parameters, which all start 0.7 from their best
+/// values. With only six of them changed, a seventh of the baseline's loss remains.
+#[test]
+fn named_algorithms_search_all_parameters_and_beat_uniform_sampling_on_a_sphere() {
+    let bench = with_campaign(
+        "version = 1\nscenarios = ['small.toml']\nstack = 'sphere.toml'\ngenes = ['script']\n\
+         objectives = ['suspicion_mean']\npresets = []\nseeds = { first = 1, most = 2, held_out = 6 }\n\
+         [search]\nalgorithms = ['cma-es', 'nsga2', 'random']\nrepetitions = 2\npopulation = 12\n\
+         trials = 400",
+    );
+    bench.write(
+        "small.toml",
+        "version = 1\nrun = { duration = '5s', warmup = '0s' }\ncluster.nodes = 2\n\
+         service = [{ name = 'api', replicas = 1, nodes = [0] }]\n\
+         load = [{ service = 'api', arrivals = '1/s' }]\n\
+         fault = [{ kind = 'crash', at = '1s', target.node = 1 }]",
+    );
+    let mut parameters = String::new();
+    let mut sum = "0.2".to_owned();
+    for name in 'a'..='g' {
+        parameters += &format!("const {name} = parameter(1.0, 0.0, 1.0, \"A coordinate.\");\n");
+        sum += &format!(" + pow({name} - 0.3, 2)");
+    }
+    bench.write("sphere.rhai", &format!("{parameters}fn suspect_after(beat) {{ {sum} }}"));
+    bench.write("sphere.toml", "script.file = 'sphere.rhai'");
+
+    let ranking = line(&bench, "evolve study.toml --json").json();
+    let [cma, nsga, uniform] = ["cma-es", "nsga2", "random"].map(|name| {
+        let mut all = ranking["algorithms"].as_array().unwrap().iter();
+        let losses = &all.find(|ranked| ranked["algorithm"] == name).unwrap()["losses"];
+        (losses[0].as_f64().unwrap() + losses[1].as_f64().unwrap()) / 2.0
+    });
+    assert!(cma.max(nsga) < uniform && uniform < 1.0 / 7.0, "{ranking:#}");
+}
+
 #[test]
 fn a_comparison_of_algorithms_without_a_common_budget_is_refused() {
     for (keys, message) in [

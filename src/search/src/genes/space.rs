@@ -607,6 +607,22 @@ impl Space {
                 .all(|scenario| !settings::adds_blockage(scenario, &self.baseline, &stack))
     }
 
+    /// These changes if they are valid together. Otherwise each is kept that fits those before it.
+    pub(crate) fn valid_part(&self, changes: &Changes) -> Changes {
+        if self.is_valid(changes) {
+            return changes.clone();
+        }
+
+        let mut kept = Changes::new();
+        for (&gene, &value) in changes {
+            kept.insert(gene, value);
+            if !self.is_valid(&kept) {
+                kept.remove(&gene);
+            }
+        }
+        kept
+    }
+
     /// See [`KnownAttempts::multiply_too_much`].
     pub(crate) fn multiplies_attempts(&self, changes: &Changes) -> bool {
         self.scenario.is_family()

@@ -91,7 +91,7 @@ impl Charts {
     }
 }
 
-/// A second answer has one change more than any candidate.
+/// The most changes whose curves get a file. A second answer of the guided search can have so many.
 const CURVES_MAX: usize = CHANGES_MAX + 1;
 
 /// The names of all charts that a search can have.

@@ -1,51 +1,84 @@
-//! Lets the algorithms for dense vectors search lists of changes.
+//! Lets the algorithms for vectors search the genes.
 //!
-//! A vector has a slot for each change that a list can hold, with three coordinates: whether the
-//! slot is in use, its gene, and its value. Genes and values get parts of their coordinate by how
-//! promising they are in the baseline.
+//! A vector has one coordinate for each gene. The gene's values, with the baseline's among them,
+//! divide that coordinate into equal parts.
 
 use hms_evolve::Rng;
 use hms_evolve::algorithms::{Algorithm, Origin};
 use hms_evolve::genome::record::{Domain, Scale};
-use hms_evolve::genome::{Gene, Record, Space as _};
+use hms_evolve::genome::{self, Record};
 use hms_evolve::scores::Measured;
+use hms_inputs::parameters::number;
+use hms_stack::Value;
 
 use super::algorithm::{Design, SearchAlgorithm, design, operator_name};
-use super::variation::{CHANGES_MAX, Variation};
-use crate::genes::space::Changes;
+use crate::genes::space::{Changes, Gene, Space};
 use crate::plan::SearchPlan;
 
 /// About how many trials a candidate takes in a race.
 const TRIALS_PER_CANDIDATE: u64 = 3;
-/// The coordinates of a slot: whether it is in use (from 0.5 up), its gene, and its value.
-const SLOT_LENGTH: usize = 3;
+
+/// The coordinate of a gene, from 0 to 1.
+struct Axis {
+    /// The number of its parts: one for each value, and one for the baseline.
+    levels: usize,
+    /// The part that leaves the gene unchanged.
+    baseline: usize,
+    /// Whether neighbouring parts are alike. Those of a switch or a choice are not.
+    is_ordered: bool,
+}
+
+impl Axis {
+    fn of(gene: &Gene) -> Axis {
+        // A limit that is not set acts like a very high one.
+        let today = gene.baseline.and_then(number).unwrap_or(f64::INFINITY);
+        Axis {
+            levels: gene.values.len() + 1,
+            baseline: gene.values.iter().filter(|value| number(**value) < Some(today)).count(),
+            is_ordered: !matches!(gene.values[0], Value::Switch(_) | Value::Choice(_)),
+        }
+    }
+
+    fn domain(&self) -> Domain {
+        if self.is_ordered {
+            Domain::Integer { low: 1, high: self.levels as i64, scale: Scale::Linear }
+        } else {
+            Domain::Choice((0..self.levels).map(|level| level.to_string()).collect())
+        }
+    }
+
+    /// The middle of the baseline's part.
+    fn unchanged(&self) -> f64 {
+        (self.baseline as f64 + 0.5) / self.levels as f64
+    }
+
+    /// The position in [`Gene::values`] that a coordinate stands for; `None` for the baseline.
+    fn value_at(&self, coordinate: f64) -> Option<usize> {
+        let level = ((coordinate * self.levels as f64) as usize).min(self.levels - 1);
+        (level != self.baseline).then(|| level - usize::from(level > self.baseline))
+    }
+}
 
 /// One of the engine's algorithms for vectors.
 pub(super) struct Dense<'a> {
     pub(super) algorithm: SearchAlgorithm,
-    record: Record,
-    variation: Variation<'a>,
+    space: &'a Space,
+    axes: Vec<Axis>,
     pub(super) rng: Rng,
 }
 
 impl<'a> Dense<'a> {
-    pub(super) fn new(
-        plan: &SearchPlan,
-        objectives: usize,
-        variation: Variation<'a>,
-        rng: Rng,
-    ) -> Self {
-        let settings = &plan.settings;
-        let share = || Domain::Real { low: 0.0, high: 1.0, scale: Scale::Linear };
-        let slots = 0..CHANGES_MAX.min(plan.genes().len());
-        let genes = slots.flat_map(|_| [Domain::Switch, share(), share()]).enumerate();
-        let gene = |(at, domain): (usize, Domain)| Gene {
-            name: format!("x{at}"),
+    pub(super) fn new(plan: &'a SearchPlan, objectives: usize, rng: Rng) -> Self {
+        let axes: Vec<Axis> = plan.genes().iter().map(Axis::of).collect();
+        let genes = axes.iter().enumerate().map(|(position, axis)| genome::Gene {
+            name: format!("x{position}"),
             unit: String::new(),
-            domain,
+            domain: axis.domain(),
             condition: None,
-        };
-        let record = Record::new(genes.map(gene).collect()).expect("the genes are valid");
+        });
+        let record = Record::new(genes.collect()).expect("every gene has a value");
+
+        let settings = &plan.settings;
         let algorithm = design(&Design {
             record: &record,
             algorithm: settings.algorithm,
@@ -56,42 +89,51 @@ impl<'a> Dense<'a> {
             islands: settings.islands,
             seed: plan.seed.derive("evolve/algorithm", 0),
         });
-        let mut dense = Dense { algorithm, record, variation, rng };
+
+        let mut dense = Dense { algorithm, space: &plan.space, axes, rng };
         dense.restart(settings.population);
         dense
     }
 
     /// Starts from new founders, and from the best vector so far if there is one.
     pub(super) fn restart(&mut self, size: usize) {
-        let Dense { algorithm, record, rng, .. } = self;
-        let population = algorithm.population();
+        let population = self.algorithm.population();
         let best = population.best().map(|row| population.genomes[row].clone());
-        // Each founder has one change, and in different slots, so that crossover joins them.
-        let founder = |number: usize| {
-            let mut vector = record.blank();
-            record.sample(&mut vector, rng);
-            let used = number % (vector.len() / SLOT_LENGTH);
-            for (at, slot) in vector.chunks_mut(SLOT_LENGTH).enumerate() {
-                slot[0] = if at == used { 0.75 } else { 0.25 };
-            }
-            vector
-        };
+
+        // The founders draw one gene, two, four and so on up to all, and then one again. So some
+        // stay close to a good baseline, and others get far from a bad one.
+        let doublings = self.axes.len().next_power_of_two().ilog2();
+        let counts = (0..=doublings).map(|exponent| 1 << exponent).cycle();
+        let mut starts: Vec<_> =
+            counts.take(size - best.iter().len()).map(|count| self.founder(count)).collect();
+
         // The best comes last: an algorithm that takes only one start has nothing left to find there.
-        let founders = (0..size - best.iter().len()).map(founder);
-        algorithm.restart(&Vec::from_iter(founders.chain(best)));
+        starts.extend(best);
+        self.algorithm.restart(&starts);
+    }
+
+    /// The baseline's vector with random values for so many genes.
+    fn founder(&mut self, count: usize) -> Vec<f64> {
+        let mut genes: Vec<usize> = (0..self.axes.len()).collect();
+        self.rng.shuffle(&mut genes);
+
+        let mut vector: Vec<f64> = self.axes.iter().map(Axis::unchanged).collect();
+        for gene in genes.into_iter().take(count) {
+            vector[gene] = self.rng.uniform();
+        }
+        vector
     }
 
     /// The next candidate with its id, its origin and the name of its operator.
     pub(super) fn ask(&mut self) -> Option<(u64, Changes, Origin, String)> {
         let asked = self.algorithm.ask()?;
-        let used = asked.genome.chunks(SLOT_LENGTH).filter(|slot| slot[0] >= 0.5);
-        let mut changes = Changes::new();
-        for (gene, value) in used.map(|slot| self.variation.change_at(slot[1], slot[2])) {
-            changes.insert(gene, value);
-            self.variation.enable(&mut changes, gene);
-        }
         let id = asked.id;
         let origin = asked.origin;
+
+        let coordinates = self.axes.iter().zip(asked.genome).enumerate();
+        let wanted = coordinates
+            .filter_map(|(gene, (axis, coordinate))| Some((gene, axis.value_at(*coordinate)?)));
+        let changes = self.space.valid_part(&wanted.collect());
         Some((id, changes, origin, operator_name(&self.algorithm, &origin)))
     }
 

@@ -137,15 +137,15 @@ impl<'a> Search<'a> {
             &[(Condition::Scenario, &seeds[..active]), (Condition::NoFaults, &seeds[..1])],
         )?;
         let space = &plan.space;
-        let calm = trials.readings(BASELINE, Condition::NoFaults).pop();
-        let mut variation = Variation::new(plan, calm);
-        let readings = trials.readings(BASELINE, Condition::Scenario);
-        variation.blame(&Blame::new(&space.scenario, &readings, &scoring));
         let rng = Rng::new(plan.seed.derive("evolve/variation", trials.phase as u64), 0);
         let objectives = scoring.weights.len();
         let strategy = if !settings.is_guided() {
-            Strategy::Dense(Box::new(Dense::new(plan, objectives, variation, rng)))
+            Strategy::Dense(Box::new(Dense::new(plan, objectives, rng)))
         } else {
+            let calm = trials.readings(BASELINE, Condition::NoFaults).pop();
+            let mut variation = Variation::new(plan, calm);
+            let readings = trials.readings(BASELINE, Condition::Scenario);
+            variation.blame(&Blame::new(&space.scenario, &readings, &scoring));
             let values = space.genes.iter().map(|gene| gene.values.len()).collect();
             let lists = ChangeLists::new(values, CHANGES_MAX).expect("the genes have values");
             Strategy::Guided(Box::new(Guided::new(lists, variation, settings.population, rng)))

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use hms_evolve::Rng;
 use hms_evolve::algorithms::Guide;
-use hms_evolve::{Rng, weighted_position};
 use hms_inputs::parameters::number;
 use hms_machine::sort::SharedSort;
 use hms_settings::{Key, Values};
@@ -18,8 +18,8 @@ use crate::genes::rules::tail_of_responses;
 use crate::genes::space::{Changes, Gene, Space};
 use crate::plan::SearchPlan;
 
-/// The most changes that a candidate has. More are hard to review and to roll out; a second search
-/// can start from the result.
+/// The most changes of a candidate of the guided search. More are hard to review and to roll out; a
+/// second search can start from the result.
 pub(crate) const CHANGES_MAX: usize = 6;
 
 /// How much more likely a setting is chosen beside one that the parent has changed in the same
@@ -86,21 +86,9 @@ impl<'a> Variation<'a> {
         *idle = if has_acted { 0.5 * *idle } else { *idle + 1.0 };
     }
 
-    /// Decodes two coordinates from 0 to 1 into a gene and one of its values. Each gene and value
-    /// has a part of that range in proportion to its weight.
-    pub(crate) fn change_at(&self, gene: f64, value: f64) -> (usize, usize) {
-        let gene = weighted_position(&self.weights(&Changes::new()), gene);
-        (gene, weighted_position(&self.value_weights[gene], value))
-    }
-
-    /// Adds the changes without which a gene does not act.
-    pub(crate) fn enable(&self, changes: &mut Changes, gene: usize) {
-        self.set_beside(changes, gene, &self.space.genes[gene].needs);
-    }
-
     /// Adds what a new change needs, and if asked what it often goes with.
     fn accompany(&self, changes: &mut Changes, gene: usize, with_companions: bool) {
-        self.enable(changes, gene);
+        self.set_beside(changes, gene, &self.space.genes[gene].needs);
         let setting = self.space.genes[gene].setting;
         if with_companions {
             self.set_beside(changes, gene, setting.goes_with);
