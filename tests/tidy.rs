@@ -83,9 +83,9 @@ fn nothing_is_left_to_do() {
 }
 
 #[test]
-fn only_the_crate_that_is_built_with_debug_assertions_has_any() {
+fn no_source_has_a_debug_assertion() {
     let macros = ["assert!", "assert_eq!", "assert_ne!"].map(|name| format!("debug_{name}"));
-    for (path, text) in sources().iter().filter(|(path, _)| !path.starts_with("src/stack/")) {
+    for (path, text) in sources() {
         let found = macros.iter().find(|name| text.contains(*name));
         assert_eq!(found, None, "{path}: it would never run, so use `assert!`");
     }

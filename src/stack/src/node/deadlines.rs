@@ -14,6 +14,10 @@ use crate::coordination::{Coordination, Leases};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Earliest(u64);
 
+/// The stored deadlines are compared with fresh ones after one in so many inputs. A prime does not
+/// keep step with the few inputs of each request.
+pub(super) const CHECKED_ONE_IN: u32 = 31;
+
 const NONE: u64 = u64::MAX;
 /// Stands for [`Instant::MAX`], which the driver tells from no deadline.
 const END_OF_TIME: u64 = NONE - 1;
@@ -67,7 +71,13 @@ impl Node {
         self.deadlines = self.find_deadlines();
     }
 
-    pub(super) fn find_deadlines(&self) -> Deadlines {
+    /// Panics if a handler has moved a deadline without storing it.
+    #[cold]
+    pub(super) fn check_deadlines(&self) {
+        assert_eq!(self.deadlines, self.find_deadlines());
+    }
+
+    fn find_deadlines(&self) -> Deadlines {
         let mut others = Earliest::default();
         others.add(self.life.write_at);
         others.add(self.life.wait_until);

@@ -132,6 +132,8 @@ pub struct Node {
     reconcile_at: Option<Instant>,
     scaling: Scaling,
     deadlines: Deadlines,
+    /// Counts the inputs, so that the deadlines are checked after some of them.
+    inputs: u32,
 }
 
 impl Machine for Node {
@@ -182,6 +184,7 @@ impl Machine for Node {
             .then_some(now),
             directory,
             deadlines: Deadlines::default(),
+            inputs: 0,
         };
         node.update_deadlines();
         node
@@ -190,6 +193,7 @@ impl Machine for Node {
     /// Inlined, so that a driver that knows the kind of input calls its handler directly.
     #[inline(always)]
     fn handle(&mut self, input: Input<StackMessage>, cx: &mut Cx<'_>) {
+        self.inputs = self.inputs.wrapping_add(1);
         if !self.deadlines.has_no_observer {
             return self.handle_any(input, cx);
         }
@@ -209,7 +213,11 @@ impl Machine for Node {
 
     #[inline]
     fn deadline(&self) -> Option<Instant> {
-        debug_assert_eq!(self.deadlines, self.find_deadlines());
+        if cfg!(any(test, debug_assertions))
+            || self.inputs.is_multiple_of(deadlines::CHECKED_ONE_IN)
+        {
+            self.check_deadlines();
+        }
         self.deadlines.first()
     }
 
