@@ -27,6 +27,7 @@ mod harm;
 mod hosts;
 mod injection;
 mod jobs;
+mod latency_window;
 mod ledger;
 mod machines;
 mod membership;

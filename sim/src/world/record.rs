@@ -10,6 +10,7 @@ use hms_scenario::model::{Scenario, SloGoal};
 
 use super::calls::Ending;
 use super::harm::{BUCKET, Harm};
+use super::latency_window::LatencyWindow;
 use super::operator::NoticeRow;
 use super::pods::{DeletionRow, UpdateRow};
 use super::reasons::{Blame, Reasons};
@@ -329,7 +330,7 @@ pub struct Recorder {
     /// are no writes, or the driver does not count them.
     pub duplicate_writes: Option<u64>,
     /// Latencies since the last row of the series.
-    pub(crate) window: Histogram<u64>,
+    pub(crate) window: LatencyWindow,
     pub(crate) last: Totals,
     pub(crate) detail: Detail,
     pub(crate) warmup: Instant,
@@ -365,7 +366,7 @@ pub struct Totals {
 }
 
 /// The greatest value that a histogram of latencies can grow to: 146 years, in nanoseconds.
-const LATENCY_MAX: u64 = u64::MAX / 4;
+pub(super) const LATENCY_MAX: u64 = u64::MAX / 4;
 
 /// An empty histogram of latencies in nanoseconds. It grows with the values that [`record_latency`]
 /// adds.
@@ -434,7 +435,7 @@ impl Recorder {
             stale_writes: 0,
             duplicate_writes: None,
             late_from: Instant::MAX,
-            window: latency_histogram(2),
+            window: LatencyWindow::new(),
             last: Totals::default(),
             detail,
             warmup: Instant::ZERO + warmup,
@@ -480,7 +481,7 @@ impl Recorder {
     ) {
         self.reasons.request_ended(load, started, ending, blame);
         let latency = now - started;
-        record_latency(&mut self.window, latency, 1);
+        self.window.add(latency);
         let measured = started >= self.warmup;
         let record = &mut self.loads[load];
         let waited =

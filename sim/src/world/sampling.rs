@@ -1,6 +1,6 @@
 //! The series: one row per interval.
 
-use hms_machine::{Duration, Instant, Machine};
+use hms_machine::{Instant, Machine};
 
 use super::event::Event;
 use super::record::{Recorder, SeriesRow, Totals};
@@ -25,17 +25,7 @@ impl Recorder {
     pub fn sample(&mut self, now: Instant, totals: Totals, gauges: Gauges) {
         let Gauges { nodes_up, agents_ready, jobs, suspicions } = gauges;
         let last = std::mem::replace(&mut self.last, totals);
-        let window = &mut self.window;
-        let percentile = |quantile| {
-            Duration::from_nanos(if window.is_empty() {
-                0
-            } else {
-                window.value_at_quantile(quantile)
-            })
-        };
-        let latency_p50 = percentile(0.5);
-        let latency_p99 = percentile(0.99);
-        window.reset();
+        let [latency_p50, latency_p99] = self.window.take_quantiles();
         let row = SeriesRow {
             at: now,
             requests: totals.requests.since(&last.requests),

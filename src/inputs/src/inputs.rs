@@ -76,6 +76,7 @@ pub struct Inputs {
     scenario: Arc<Scenario>,
     scenario_text: Arc<str>,
     files: Arc<[SideFile]>,
+    scenario_digest: Arc<ScenarioDigest>,
     stack: Configuration,
     stack_text: Arc<str>,
     seed: Seed,
@@ -171,13 +172,15 @@ impl Inputs {
             .map(|(name, content)| SideFile { name, content })
             .collect::<Vec<_>>();
         let stack_text = hms_trial::render_stack(&stack);
-        let digest = inputs_digest(&text, &files, &stack_text);
+        let scenario_digest = ScenarioDigest::new(&text, &files);
+        let digest = scenario_digest.with_stack(&stack_text);
         let stated_scenario = Arc::new(document.scenario);
         Inputs {
             scenario: effective_scenario(&stated_scenario, &stack),
             stated_scenario,
             scenario_text: text.into(),
             files: files.into(),
+            scenario_digest: Arc::new(scenario_digest),
             stack,
             stack_text: stack_text.into(),
             seed,
@@ -199,7 +202,7 @@ impl Inputs {
     #[must_use]
     pub fn with_stack(&self, stack: Configuration) -> Inputs {
         let stack_text = hms_trial::render_stack(&stack);
-        let digest = inputs_digest(&self.scenario_text, &self.files, &stack_text);
+        let digest = self.scenario_digest.with_stack(&stack_text);
         let scenario = effective_scenario(&self.stated_scenario, &stack);
         Inputs {
             scenario,
@@ -237,7 +240,7 @@ impl Inputs {
     /// The id that a run of these inputs had when its stack was written as `stack_text`. Versions
     /// of hms with other parameters write the same stack differently.
     pub fn stored_run_id(&self, stack_text: &str, trace_hash: &str) -> String {
-        let digest = inputs_digest(&self.scenario_text, &self.files, stack_text);
+        let digest = self.scenario_digest.with_stack(stack_text);
         let stored = Inputs { digest, run_id: run_id(digest, self.seed), ..self.clone() };
         if self.live { stored.of_live_run(trace_hash).run_id } else { stored.run_id }
     }
@@ -394,43 +397,67 @@ pub fn side_file(folder: &Path, name: &str) -> Result<String, String> {
     read_text(&path).map_err(|error| error.to_string())
 }
 
-/// Digest of what happens, apart from the seed. The scenario enters as its file types, so that
-/// order, comments, spelling of units and defaults that are written out do not count.
-fn inputs_digest(scenario: &str, files: &[SideFile], stack: &str) -> blake3::Hash {
-    let scenario: hms_scenario::file::Scenario =
-        toml::from_str(scenario).expect("the scenario was parsed before");
-    // The description, and the place where the stack came from, have no effect on the run.
-    let mut scenario =
-        hms_scenario::file::Scenario { description: String::new(), stack: None, ..scenario };
-    let stated = fill_in_retries(&mut scenario);
-    let overruled = fill_in_idempotence(&mut scenario);
-    let autoscalers = scenario.service.iter_mut().filter_map(|service| service.autoscaler.as_mut());
-    let behaviors = Vec::from_iter(autoscalers.map(|one| u8::from(one.fill_in_windows())));
-    let mut hasher = blake3::Hasher::new();
-    let mut add = |part: &[u8]| {
-        hasher.update(&(part.len() as u64).to_le_bytes());
-        hasher.update(part);
-    };
-    add(&ID_VERSION.to_le_bytes());
-    add(&serde_json::to_vec(&scenario).expect("file types are JSON"));
-    for file in files {
-        add(file.name.as_bytes());
-        add(file.content.as_bytes());
+/// The part of the inputs' digest that does not depend on the stack. A search tries thousands of stacks
+/// on one scenario, which is read only once for this.
+#[derive(Debug)]
+struct ScenarioDigest {
+    /// It has hashed the scenario's meaning and its files.
+    hasher: blake3::Hasher,
+    /// For the keys that were filled in before that, 1 where the file says more than they show.
+    stated: Vec<u8>,
+    overruled: Vec<u8>,
+    behaviors: Vec<u8>,
+}
+
+fn add_part(hasher: &mut blake3::Hasher, part: &[u8]) {
+    hasher.update(&(part.len() as u64).to_le_bytes());
+    hasher.update(part);
+}
+
+impl ScenarioDigest {
+    fn new(scenario: &str, files: &[SideFile]) -> Self {
+        let scenario: hms_scenario::file::Scenario =
+            toml::from_str(scenario).expect("the scenario was parsed before");
+        // The description, and the place where the stack came from, have no effect on the run.
+        let mut scenario =
+            hms_scenario::file::Scenario { description: String::new(), stack: None, ..scenario };
+        let stated = fill_in_retries(&mut scenario);
+        let overruled = fill_in_idempotence(&mut scenario);
+        let autoscalers =
+            scenario.service.iter_mut().filter_map(|service| service.autoscaler.as_mut());
+        let behaviors = Vec::from_iter(autoscalers.map(|one| u8::from(one.fill_in_windows())));
+
+        let mut hasher = blake3::Hasher::new();
+        add_part(&mut hasher, &ID_VERSION.to_le_bytes());
+        add_part(&mut hasher, &serde_json::to_vec(&scenario).expect("file types are JSON"));
+        for file in files {
+            add_part(&mut hasher, file.name.as_bytes());
+            add_part(&mut hasher, file.content.as_bytes());
+        }
+        ScenarioDigest { hasher, stated, overruled, behaviors }
     }
-    add(stack.as_bytes());
-    if stated.contains(&1) {
-        add(&stated);
+
+    /// Digest of what happens, apart from the seed. The scenario enters as its file types, so that
+    /// order, comments, spelling of units and defaults that are written out do not count.
+    fn with_stack(&self, stack: &str) -> blake3::Hash {
+        let ScenarioDigest { stated, overruled, behaviors, .. } = self;
+        let mut hasher = self.hasher.clone();
+        let mut add = |part: &[u8]| add_part(&mut hasher, part);
+        add(stack.as_bytes());
+        if stated.contains(&1) {
+            add(stated);
+        }
+        // The stacks of releases in which a method made no write lack this parameter.
+        if overruled.contains(&1) && stack.contains("\nnon_idempotent = ") {
+            add(overruled);
+        }
+        // Likewise for those in which a stated window meant no `behavior`.
+        if behaviors.contains(&1) && stack.contains("\npre_stop_seconds = ") {
+            add(b"behavior");
+            add(behaviors);
+        }
+        hasher.finalize()
     }
-    // The stacks of releases in which a method made no write lack this parameter.
-    if overruled.contains(&1) && stack.contains("\nnon_idempotent = ") {
-        add(&overruled);
-    }
-    // Likewise for those in which a stated window meant no `behavior`.
-    if behaviors.contains(&1) && stack.contains("\npre_stop_seconds = ") {
-        add(b"behavior");
-        add(&behaviors);
-    }
-    hasher.finalize()
 }
 
 /// Writes `idempotent` of operations out where it is not stated, as earlier releases did. Returns

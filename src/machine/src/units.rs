@@ -249,6 +249,10 @@ impl fmt::Display for Duration {
             (NANOS_PER_MICRO, "us"),
         ];
         let (unit, name) = UNITS.into_iter().find(|(unit, _)| self.0 >= *unit).unwrap_or((1, "ns"));
+        // Every stack file has a thousand round durations, and floats are slow to write.
+        if self.0.is_multiple_of(unit) {
+            return write!(f, "{}{name}", self.0 / unit);
+        }
         write!(f, "{}{name}", rounded(self.0 as f64 / unit as f64, 3))
     }
 }

@@ -172,7 +172,7 @@ impl Configuration {
     pub fn with_settings(&self, settings: &Settings) -> Self {
         let mut changed = self.clone();
         if !settings.is_empty() {
-            changed.walk(&mut Assign(settings));
+            changed.walk(&mut Assign::new(settings));
         }
         changed
     }

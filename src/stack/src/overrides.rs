@@ -416,7 +416,7 @@ impl Overrides {
     ) -> T {
         let settings = self.resolved.as_ref().map(|resolved| &resolved.services[service.index()]);
         if let Some(settings) = settings.filter(|settings| !settings.is_empty()) {
-            walk(&mut component, &mut Assign(settings));
+            walk(&mut component, &mut Assign::new(settings));
         }
         component
     }
@@ -455,11 +455,30 @@ pub fn merge_tables(tables: &[&Override]) -> Settings {
 }
 
 /// Gives the parameters that it visits the values of some settings.
-pub(crate) struct Assign<'a>(pub(crate) &'a Settings);
+pub(crate) struct Assign<'a> {
+    settings: &'a Settings,
+    /// The [`bit_of`] each of their names. Few of the hundreds of parameters are set, and this
+    /// spares most others the comparison of names.
+    bits: u64,
+}
+
+/// A quick hash of a name, as one bit.
+fn bit_of(name: &str) -> u64 {
+    let first = name.bytes().next().unwrap_or(0);
+    1 << ((name.len() + 23 * usize::from(first)) % 64)
+}
+
+impl<'a> Assign<'a> {
+    pub(crate) fn new(settings: &'a Settings) -> Self {
+        Assign { settings, bits: settings.keys().fold(0, |bits, name| bits | bit_of(name)) }
+    }
+}
 
 impl Visitor for Assign<'_> {
     fn visit(&mut self, tunable: &Tunable, value: &mut Value) {
-        if let Some(set) = self.0.get(tunable.name) {
+        if self.bits & bit_of(tunable.name) != 0
+            && let Some(set) = self.settings.get(tunable.name)
+        {
             *value = *set;
         }
     }

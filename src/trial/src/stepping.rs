@@ -39,9 +39,6 @@ pub fn step(simulation: &mut ClusterSimulation) -> Result<Option<Dispatched>, Ru
 }
 
 /// A copy that can continue independently.
-// Inlined, it is compiled by its caller. Optimizing it here would take a quarter of this crate's
-// build, and no trial needs it.
-#[inline]
 pub fn copy(simulation: &ClusterSimulation) -> ClusterSimulation {
     simulation.clone()
 }
