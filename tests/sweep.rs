@@ -52,7 +52,7 @@ fn tables(folder: &Path) -> Vec<Vec<u8>> {
 }
 
 #[test]
-fn a_campaign_that_was_killed_continues_and_ends_with_the_same_bytes() {
+fn a_campaign_that_was_killed_and_interrupted_continues_and_ends_with_the_same_bytes() {
     let bench = bench();
     let mut child = bench.started("killed", "shards/000001");
     child.kill().unwrap();
@@ -60,25 +60,26 @@ fn a_campaign_that_was_killed_continues_and_ends_with_the_same_bytes() {
     assert!(
         !bench.path("killed/runs.parquet").exists() && !bench.path("killed/manifest.json").exists()
     );
+
+    // An interrupt commits what is finished, too.
+    if cfg!(unix) {
+        let mut shards = (2..).map(|number| format!("shards/{number:06}"));
+        let next = shards.find(|shard| !bench.path("killed").join(shard).exists()).unwrap();
+        let child = bench.started("killed", &next);
+        let status = Command::new("kill").args(["-INT", &child.id().to_string()]).status().unwrap();
+        assert!(status.success());
+        let ended = child.wait_with_output().unwrap();
+        assert_eq!(ended.status.code(), Some(130));
+        let told = String::from_utf8_lossy(&ended.stderr).into_owned();
+        assert!(told.contains("run the same command to continue"), "{told}");
+    }
+
     let resumed = bench.run(&["--out", "killed", "--json"]);
     assert!(String::from_utf8_lossy(&resumed.stderr).contains("already finished"), "it began anew");
+    assert_eq!(json(&resumed)["missing"], 0);
     let straight = bench.run(&["--out", "straight", "--json", "--jobs", "2", "--fresh"]);
     assert_eq!(json(&resumed)["results_hash"], json(&straight)["results_hash"]);
     assert_eq!(tables(&bench.path("killed")), tables(&bench.path("straight")));
-}
-
-#[cfg(unix)]
-#[test]
-fn an_interrupt_commits_what_is_finished_and_ends_with_130() {
-    let bench = bench();
-    let child = bench.started("out", "shards/000001");
-    let status = Command::new("kill").args(["-INT", &child.id().to_string()]).status().unwrap();
-    assert!(status.success());
-    let ended = child.wait_with_output().unwrap();
-    assert_eq!(ended.status.code(), Some(130));
-    let told = String::from_utf8_lossy(&ended.stderr).into_owned();
-    assert!(told.contains("run the same command to continue"), "{told}");
-    assert_eq!(json(&bench.run(&["--out", "out", "--json"]))["missing"], 0);
 }
 
 #[test]

@@ -111,10 +111,11 @@ pub(crate) fn settle(bench: &mut Bench) {
     // The end of one job may start the next.
     for _ in 0..2 {
         bench.run_steps(2);
-        until(bench, "rest", |app| {
+        wait_for(bench, "rest", |app| {
             !app.is_busy() && app.view.drafts.checked == Some(app.view.drafts.revision)
         });
     }
+    bench.run_steps(3);
 }
 
 pub(crate) fn window(app: App) -> Bench {
@@ -134,8 +135,13 @@ pub(crate) fn window(app: App) -> Bench {
         )
 }
 
-/// Draws frames until `done` holds.
-pub(crate) fn until(bench: &mut Bench, what: &str, mut done: impl FnMut(&App) -> bool) {
+/// Draws frames until `done` holds, and then what was waited for.
+pub(crate) fn until(bench: &mut Bench, what: &str, done: impl FnMut(&App) -> bool) {
+    wait_for(bench, what, done);
+    bench.run_steps(3);
+}
+
+fn wait_for(bench: &mut Bench, what: &str, mut done: impl FnMut(&App) -> bool) {
     let began = Instant::now();
     while !done(bench.state()) {
         assert!(
@@ -149,8 +155,6 @@ pub(crate) fn until(bench: &mut Bench, what: &str, mut done: impl FnMut(&App) ->
             std::thread::sleep((began.elapsed() / 2).min(Duration::from_millis(300)));
         }
     }
-    // What was waited for is drawn as well.
-    bench.run_steps(3);
 }
 
 /// An app in which the small scenario has been run, with a panel in front.

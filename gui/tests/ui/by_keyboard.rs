@@ -126,7 +126,8 @@ fn tab_and_enter_lead_through_every_page() {
     ];
     for label in path {
         let is_reached = (0..150).any(|_| {
-            press(&mut bench, Key::Tab);
+            bench.key_press(Key::Tab);
+            bench.step();
             bench.query_all_by_label(label).any(|control| control.is_focused())
         });
         assert!(is_reached, "{label}");

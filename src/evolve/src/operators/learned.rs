@@ -520,8 +520,9 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(8))]
         #[test]
         fn children_are_valid_and_repeatable(seed: u64) {
-            let (record, _, effects) = taught(100);
-            check_mutation(&record, &LearnedMutation { plain: PLAIN, learned: effects.learned().map(Arc::new) }, seed);
+            static TAUGHT: std::sync::OnceLock<(Record, Vec<f64>, Effects)> = std::sync::OnceLock::new();
+            let (record, _, effects) = TAUGHT.get_or_init(|| taught(100));
+            check_mutation(record, &LearnedMutation { plain: PLAIN, learned: effects.learned().map(Arc::new) }, seed);
         }
     }
 }

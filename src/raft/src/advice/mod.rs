@@ -212,18 +212,20 @@ mod tests {
         }
     }
 
-    fn assessments(group: &Group) -> Vec<Assessment> {
+    /// Of the `count` shortest timeouts that work.
+    fn assessments(group: &Group, count: usize) -> Vec<Assessment> {
         let judged = candidates(&Settings { disk_patience: Duration::MAX, ..Settings::default() });
         judged
             .iter()
             .take(16)
             .filter_map(|settings| judge(group, settings, RUNS).unwrap())
+            .take(count)
             .collect()
     }
 
     #[test]
     fn the_choice_is_the_shortest_time_out_that_outlasts_the_stalls() {
-        let assessments = assessments(&group([60.0, 8.0, 1.0]));
+        let assessments = assessments(&group([60.0, 8.0, 1.0]), 16);
         let choice = choose(&assessments, 0.5);
         let election =
             |place: Option<usize>| assessments[place.unwrap()].settings.election_min.as_secs_f64();
@@ -246,10 +248,10 @@ mod tests {
     #[test]
     fn long_observation_without_stalls_shows_what_a_short_one_cannot() {
         let mut calm = group([0.0; 3]);
-        assert_eq!(choose(&assessments(&calm)[..3], 1.0).high, None);
+        assert_eq!(choose(&assessments(&calm, 3), 1.0).high, None);
         calm.stalls.watched = enough(1.0).as_secs_f64() * 1.01;
         assert_eq!(
-            choose(&assessments(&calm)[..3], 1.0),
+            choose(&assessments(&calm, 3), 1.0),
             Choice { best: Some(0), low: Some(0), high: Some(0), in_pairs: Some(0) }
         );
     }
