@@ -24,15 +24,25 @@ proptest! {
     fn any_characters_are_read_or_refused(text in "\\PC*") {
         read_by_all(&text);
     }
+}
 
-    #[test]
-    fn any_rows_below_a_true_header_are_read_or_refused(
-        format in 0..FORMATS.len(),
-        rows in prop::collection::vec("([0-9a-zA-Z.:/ -]{0,6}[,\"\t\r\n#]?){0,28}", 0..4),
-    ) {
+fn check_rows_below_headers(cases: u32) {
+    let rows = prop::collection::vec("([0-9a-zA-Z.:/ -]{0,6}[,\"\t\r\n#]?){0,28}", 0..4);
+    proptest!(ProptestConfig::with_cases(cases), |(format in 0..FORMATS.len(), rows in rows)| {
         let header = FORMATS[format].expects;
         read_by_all(&format!("{header}\n{}", rows.join("\n")));
         read_by_all(&format!("{}\n{}", trace::COLUMNS.join(","), rows.join("\n")));
         read_by_all(&rows.join("\n"));
-    }
+    });
+}
+
+#[test]
+fn any_rows_below_a_true_header_are_read_or_refused() {
+    check_rows_below_headers(48);
+}
+
+#[test]
+#[ignore = "long"]
+fn many_rows_below_true_headers_are_read_or_refused() {
+    check_rows_below_headers(256);
 }

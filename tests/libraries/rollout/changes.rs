@@ -147,8 +147,7 @@ fn precision_and_recall_hold_for_three_hundred_changes() {
     check_verdicts(CASES);
 }
 
-#[test]
-fn looking_after_every_block_does_not_raise_the_share_of_false_alarms() {
+fn check_false_alarms(judges: u64) {
     // No tolerance, so that both sides are exactly equal, and an error of 10 %, so that a wrong
     // rate would show.
     let error = hms_machine::Ratio::new(0.1).unwrap();
@@ -160,7 +159,6 @@ fn looking_after_every_block_does_not_raise_the_share_of_false_alarms() {
         ..Settings::default()
     };
     let streams = Streams::new(Seed(2));
-    let judges = 600;
     let blamed = (0..judges).filter(|entity| {
         let mut judge = Judge::new(settings).unwrap();
         for ordinal in 0..2_000 {
@@ -181,6 +179,17 @@ fn looking_after_every_block_does_not_raise_the_share_of_false_alarms() {
         100.0 * share
     );
     assert!(share <= 0.1, "{share}");
+}
+
+#[test]
+fn looking_after_every_block_does_not_raise_the_share_of_false_alarms() {
+    check_false_alarms(150);
+}
+
+#[test]
+#[ignore = "long"]
+fn six_hundred_judges_keep_their_share_of_false_alarms() {
+    check_false_alarms(600);
 }
 
 /// The rule of Kayenta's judge: the lower end of the 98 % confidence interval of the shift (Hodges

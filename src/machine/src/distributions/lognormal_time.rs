@@ -76,13 +76,12 @@ mod tests {
     use super::*;
     use crate::{Purpose, Seed, Streams};
 
-    #[test]
-    fn times_equal_the_quantile_and_estimates_stay_far_within_their_bound() {
+    fn check_times(rounds: u32) {
         let mut draw = Streams::new(Seed(1)).draw(Purpose::named("test/lognormal-time"), 0, 0);
         for median in [0.3, 250e3, 2e9, 3e11, 1e19] {
             for sigma in [1e-9, 0.5, 2.0, 18.0] {
                 let distribution = LogNormal::new(median, sigma).expect("valid parameters");
-                for round in 0..50_000 {
+                for round in 0..rounds {
                     let p = draw.open_uniform();
                     let tail = p / (1u64 << (round % 50)) as f64;
                     for p in [p, tail, 1.0 - tail, 0.5] {
@@ -95,5 +94,16 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn times_equal_the_quantile_and_estimates_stay_far_within_their_bound() {
+        check_times(5_000);
+    }
+
+    #[test]
+    #[ignore = "long"]
+    fn four_million_times_equal_their_quantiles() {
+        check_times(50_000);
     }
 }

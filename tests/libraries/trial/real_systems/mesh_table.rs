@@ -6,8 +6,6 @@ use hms_stack::Configuration;
 
 use super::{error_rate, run, stack};
 
-const SEEDS: u32 = 6;
-
 /// A system under a fault, and the mean of its real error rates in percent.
 struct Case {
     name: String,
@@ -18,9 +16,9 @@ struct Case {
 
 impl Case {
     /// The error rate and the writes executed twice, in percent of the requests.
-    fn simulate(&self) -> (f64, f64) {
-        let weight = 100.0 / f64::from(SEEDS);
-        (1..=SEEDS).fold((0.0, 0.0), |(errors, duplicates), seed| {
+    fn simulate(&self, seeds: u32) -> (f64, f64) {
+        let weight = 100.0 / f64::from(seeds);
+        (1..=seeds).fold((0.0, 0.0), |(errors, duplicates), seed| {
             let outcome = run(&self.scenario, self.stack.clone(), seed.into());
             let twice = outcome.objective("duplicate_writes").unwrap_or(0.0);
             (errors + weight * error_rate(&outcome), duplicates + weight * twice)
@@ -233,10 +231,9 @@ fn shops() -> Vec<Case> {
     cases
 }
 
-#[test]
-fn the_real_harms_are_predicted_and_most_error_rates_are_within_their_tolerance() {
+fn check_against_real_meshes(seeds: u32) {
     let cases = storm().into_iter().chain(shops());
-    let results: Vec<_> = cases.map(|case| (case.simulate(), case)).collect();
+    let results: Vec<_> = cases.map(|case| (case.simulate(seeds), case)).collect();
     let mut within = 0;
     for ((errors, duplicates), Case { name, real, .. }) in &results {
         let is_within = (errors - real).abs() <= (0.25 * real).max(3.0);
@@ -257,4 +254,15 @@ fn the_real_harms_are_predicted_and_most_error_rates_are_within_their_tolerance(
         assert!((2.0..4.0).contains(&of(&format!("{system}: one orders gray, patched")).1));
     }
     assert!(10 * within >= 8 * results.len());
+}
+
+#[test]
+fn the_real_harms_are_predicted_and_most_error_rates_are_within_their_tolerance() {
+    check_against_real_meshes(2);
+}
+
+#[test]
+#[ignore = "long"]
+fn the_means_of_six_seeds_predict_the_real_meshes() {
+    check_against_real_meshes(6);
 }

@@ -1,5 +1,5 @@
 //! Each mechanism of the default stack lowers the error rate in a scenario, and each fix of a harm
-//! does. With `--nocapture`, the tests print the error rates.
+//! does. With `--include-ignored --nocapture`, the tests print the error rates.
 
 use hms_stack::Configuration;
 use hms_trial::parse_stack;
@@ -10,33 +10,37 @@ use crate::trial::scenarios::{run, scenario_file};
 const SEEDS: [u64; 4] = [101, 102, 103, 104];
 
 /// The error rate in %, by seed.
-fn error_rates(scenario: &str, stack: &Configuration) -> [f64; 4] {
+fn error_rates(scenario: &str, stack: &Configuration, seeds: &[u64]) -> Vec<f64> {
     let text = scenario_file(&format!("studies/{scenario}"));
-    SEEDS.map(|seed| {
-        100.0
-            * run(&text, stack.clone(), seed).objective("client_loss").expect("there are requests")
-    })
+    seeds
+        .iter()
+        .map(|&seed| {
+            100.0
+                * run(&text, stack.clone(), seed)
+                    .objective("client_loss")
+                    .expect("there are requests")
+        })
+        .collect()
 }
 
-fn mean(rates: [f64; 4]) -> f64 {
-    rates.iter().sum::<f64>() / 4.0
+fn mean(rates: &[f64]) -> f64 {
+    rates.iter().sum::<f64>() / rates.len() as f64
 }
 
 /// Checks that settings raise the mean error rate and lower it on no seed. Returns the default's.
-fn assert_worse_with(settings: &str, scenario: &str) -> f64 {
-    let default = error_rates(scenario, &Configuration::default());
-    let changed = error_rates(scenario, &parse_stack(settings).expect("valid settings"));
-    println!("| `{settings}` | `{scenario}` | {:.2} | {:.2} |", mean(default), mean(changed));
-    let is_never_better = default.iter().zip(changed).all(|(default, changed)| *default <= changed);
+fn assert_worse_with(settings: &str, scenario: &str, seeds: &[u64]) -> f64 {
+    let default = error_rates(scenario, &Configuration::default(), seeds);
+    let changed = error_rates(scenario, &parse_stack(settings).expect("valid settings"), seeds);
+    println!("| `{settings}` | `{scenario}` | {:.2} | {:.2} |", mean(&default), mean(&changed));
+    let is_never_better = default.iter().zip(&changed).all(|(default, changed)| default <= changed);
     assert!(
-        is_never_better && mean(changed) > mean(default) + 0.1,
+        is_never_better && mean(&changed) > mean(&default) + 0.1,
         "{settings} in {scenario}: {changed:?} against {default:?}"
     );
-    mean(default)
+    mean(&default)
 }
 
-#[test]
-fn each_component_that_acts_lowers_the_error_rate_in_an_ordinary_scenario() {
+fn check_components(seeds: &[u64]) {
     for (component, scenario) in [
         ("health", "mechanisms/host-down"),
         ("links", "mechanisms/one-way-partition"),
@@ -56,12 +60,22 @@ fn each_component_that_acts_lowers_the_error_rate_in_an_ordinary_scenario() {
         ("outlier", "mechanisms/gray-replica"),
         ("shedding", "mechanisms/lasting-surge"),
     ] {
-        assert_worse_with(&format!("{component}.enabled = false"), scenario);
+        assert_worse_with(&format!("{component}.enabled = false"), scenario, seeds);
     }
 }
 
 #[test]
-fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack() {
+fn each_component_that_acts_lowers_the_error_rate_in_an_ordinary_scenario() {
+    check_components(&SEEDS[..1]);
+}
+
+#[test]
+#[ignore = "long"]
+fn each_component_lowers_the_error_rate_over_four_seeds() {
+    check_components(&SEEDS);
+}
+
+fn check_harms(seeds: &[u64]) {
     for (settings, scenario) in [
         ("placement = { cancel = false, move_back = false, load_max = 1 }", "slow-starter-pauses"),
         ("placement = { move_back = false, load_max = 1 }", "busy-host-reboots"),
@@ -96,26 +110,41 @@ fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack()
         ("retry_budget.trust_shedding = false", "retry-storm-behind-callee"),
     ] {
         let scenario = format!("harm/{scenario}");
-        let default = assert_worse_with(settings, &scenario);
-        let off = mean(error_rates(&scenario, &committed("off")));
+        let default = assert_worse_with(settings, &scenario, seeds);
+        let off = mean(&error_rates(&scenario, &committed("off"), seeds));
         println!("  off: {off:.2}");
         assert!(default <= off + 0.1, "{scenario}: {default} % against {off} %");
     }
 }
 
+#[test]
+fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack() {
+    check_harms(&SEEDS[..1]);
+}
+
+#[test]
+#[ignore = "long"]
+fn each_harm_returns_without_its_fix_over_four_seeds() {
+    check_harms(&SEEDS);
+}
+
 /// Only a restart shows that restarts do not help, so a little of this harm remains.
 #[test]
 fn restarts_that_do_not_cure_errors_are_rare() {
-    let default = assert_worse_with("supervisor.start_patience = 0", "harm/futile-restarts");
-    println!("  off: {:.2}", mean(error_rates("harm/futile-restarts", &committed("off"))));
+    let default =
+        assert_worse_with("supervisor.start_patience = 0", "harm/futile-restarts", &SEEDS);
+    println!("  off: {:.2}", mean(&error_rates("harm/futile-restarts", &committed("off"), &SEEDS)));
     assert!(default < 0.5, "{default} %");
 }
 
 /// Calls are skipped for a moment after the slowdown has ended, so some of this harm remains.
 #[test]
 fn a_slowdown_that_passes_is_mostly_absorbed_by_the_queue() {
-    let default = assert_worse_with("shedding.work_margin = 0", "harm/passing-slowdown");
-    println!("  off: {:.2}", mean(error_rates("harm/passing-slowdown", &committed("off"))));
+    let default = assert_worse_with("shedding.work_margin = 0", "harm/passing-slowdown", &SEEDS);
+    println!(
+        "  off: {:.2}",
+        mean(&error_rates("harm/passing-slowdown", &committed("off"), &SEEDS))
+    );
     assert!(default < 6.0, "{default} %");
 }
 

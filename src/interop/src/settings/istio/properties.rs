@@ -269,10 +269,9 @@ fn observe(objects: &[Json], wanted: &[Setting]) -> Vec<String> {
     seen
 }
 
-#[test]
-fn a_patch_keeps_tls_affinity_routing_and_unrelated_fields() {
+fn check_patches(cases: u32) {
     let config = Config {
-        cases: 120,
+        cases,
         rng_seed: RngSeed::Fixed(1),
         failure_persistence: None,
         ..Config::default()
@@ -284,7 +283,7 @@ fn a_patch_keeps_tls_affinity_routing_and_unrelated_fields() {
     let outcome = TestRunner::new(config).run(&inputs, |(files, wanted, is_reversed)| {
         let baseline = import(System::Istio, &files, &calls);
         let trip = export(System::Istio, &baseline, &files, &wanted, &calls);
-        patched.set(patched.get() + usize::from(!trip.export.files.is_empty()));
+        patched.set(patched.get() + u32::from(!trip.export.files.is_empty()));
         prop_assert_eq!(&trip.files[0], &files[0]);
         let [before, after] = [&files, &trip.files].map(|files| {
             let mut objects = Vec::new();
@@ -303,5 +302,16 @@ fn a_patch_keeps_tls_affinity_routing_and_unrelated_fields() {
         Ok(())
     });
     outcome.unwrap_or_else(|error| panic!("{error}"));
-    assert!(patched.get() > 90, "only {} meshes were patched", patched.get());
+    assert!(4 * patched.get() > 3 * cases, "only {} meshes were patched", patched.get());
+}
+
+#[test]
+fn a_patch_keeps_tls_affinity_routing_and_unrelated_fields() {
+    check_patches(30);
+}
+
+#[test]
+#[ignore = "long"]
+fn patches_of_many_meshes_keep_their_unrelated_fields() {
+    check_patches(120);
 }

@@ -359,10 +359,9 @@ impl World {
     }
 }
 
-#[test]
-fn requests_take_effect_once_and_a_lock_has_one_holder_whatever_is_lost() {
+fn check_requests_and_locks(seeds: u64) {
     let (mut uses, mut tokens) = (0, 0);
-    for seed in 0..30 {
+    for seed in 0..seeds {
         let mut world = World::new(seed, Clocks::Log);
         world.run(3000);
         assert_eq!(world.checker.breach(), None, "seed {seed}");
@@ -374,7 +373,21 @@ fn requests_take_effect_once_and_a_lock_has_one_holder_whatever_is_lost() {
             .max()
             .unwrap_or(0);
     }
-    assert!(uses > 1000 && tokens > 200, "the lock was used {uses} times under {tokens} tokens");
+    assert!(
+        3 * uses > 100 * seeds && 3 * tokens > 20 * seeds,
+        "the lock was used {uses} times under {tokens} tokens"
+    );
+}
+
+#[test]
+fn requests_take_effect_once_and_a_lock_has_one_holder_whatever_is_lost() {
+    check_requests_and_locks(6);
+}
+
+#[test]
+#[ignore = "long"]
+fn requests_take_effect_once_and_a_lock_has_one_holder_on_thirty_seeds() {
+    check_requests_and_locks(30);
 }
 
 fn check_linearizability(seeds: u64) {
