@@ -20,3 +20,8 @@ pub mod theme;
 pub mod view;
 pub mod widgets;
 pub mod worker;
+
+// As a test program of their own, these would have Cargo build the app a second time.
+#[cfg(test)]
+#[path = "../tests/ui/mod.rs"]
+mod ui;

@@ -1,11 +1,11 @@
 //! Mistakes are reported in the app, which stays alive and loses no edit.
 
+use crate::command::{Command, Draft};
 use egui_kittest::kittest::Queryable;
-use hms_gui::command::{Command, Draft};
 
-use crate::bench::{Bench, SCENARIO, bench, click, folder, model_tab, new_user, settle, until};
+use crate::ui::bench::{Bench, SCENARIO, bench, click, folder, model_tab, new_user, settle, until};
 
-fn shows_error(bench: &mut crate::bench::Bench, about: &str) {
+fn shows_error(bench: &mut crate::ui::bench::Bench, about: &str) {
     let about = about.to_owned();
     until(bench, &format!("a message about {about}"), move |app| {
         app.view.messages.iter().any(|message| message.is_error && message.text.contains(&about))
@@ -89,7 +89,7 @@ fn a_draft_that_cannot_be_written_whole_leaves_its_file_as_it_was() {
 
 #[test]
 fn a_fork_into_the_past_is_refused_and_the_run_stays() {
-    let mut bench = crate::bench::ran(hms_gui::panels::Panel::Travel);
+    let mut bench = crate::ui::bench::ran(crate::panels::Panel::Travel);
     bench.state_mut().want(Command::Seek(hms_machine::Instant::from_nanos(8_000_000_000)));
     let early = format!(
         "{SCENARIO}\n[[fault]]\nkind = \"pause\"\nat = \"2s\"\nfor = \"1s\"\ntarget = {{ node = 1 \
@@ -139,7 +139,7 @@ fn a_results_folder_that_was_cut_off_anywhere_is_refused_by_the_name_of_the_file
 #[test]
 fn a_search_or_campaign_that_was_cut_off_is_refused_by_the_name_of_the_file() {
     let (_guard, path) = folder();
-    crate::fresh::write_search(&path);
+    crate::ui::fresh::write_search(&path);
     let mut bench = bench();
     for name in ["history.parquet", "generations.parquet", "verdict.json"] {
         let bytes = std::fs::read(path.join(name)).unwrap();
@@ -150,7 +150,7 @@ fn a_search_or_campaign_that_was_cut_off_is_refused_by_the_name_of_the_file() {
         std::fs::write(path.join(name), &bytes).unwrap();
     }
     assert!(bench.state().view.search.is_none());
-    let sweep = crate::fresh::sweep();
+    let sweep = crate::ui::fresh::sweep();
     let campaign = sweep.path().join("sweep");
     std::fs::write(campaign.join("configurations.parquet"), "PAR1 and no more").unwrap();
     bench.state_mut().want(Command::Open(campaign));

@@ -4,15 +4,15 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use crate::app::{App, Options};
+use crate::command::{Command, Draft};
+use crate::panels::Panel;
+use crate::view::page::Page;
 use egui::accesskit::Role;
 use egui_kittest::Harness;
 use egui_kittest::kittest::Queryable;
-use hms_gui::app::{App, Options};
-use hms_gui::command::{Command, Draft};
-use hms_gui::panels::Panel;
-use hms_gui::view::page::Page;
 
-use crate::fresh::write_search;
+use crate::ui::fresh::write_search;
 
 /// Longer than anything takes that is waited for.
 const PATIENCE: Duration = Duration::from_secs(1_800);
@@ -20,40 +20,7 @@ const PATIENCE: Duration = Duration::from_secs(1_800);
 pub(crate) type Bench = Harness<'static, App>;
 
 /// A scenario of ten seconds, with a crash and a partition.
-pub(crate) const SCENARIO: &str = r#"version = 1
-name = "small"
-
-[run]
-duration = "10s"
-warmup = "1s"
-
-[cluster]
-zones = 3
-nodes = 3
-
-[[service]]
-name = "api"
-replicas = 3
-
-[[load]]
-name = "users"
-service = "api"
-arrivals = "50/s"
-timeout = "500ms"
-
-[[fault]]
-name = "a replica dies"
-kind = "agent_crash"
-at = "3s"
-target = { service = "api", replica = 1 }
-
-[[fault]]
-name = "a host is cut off"
-kind = "partition"
-at = "5s"
-for = "2s"
-sides = [[0], [1, 2]]
-"#;
+pub(crate) const SCENARIO: &str = include_str!("../small.toml");
 
 /// An app with the small scenario drafted, on the page Inspect.
 pub(crate) fn bench() -> Bench {

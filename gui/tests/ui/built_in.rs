@@ -2,11 +2,11 @@
 
 use std::fs;
 
+use crate::app::Options;
+use crate::command::{Command, Draft};
 use egui_kittest::kittest::Queryable;
-use hms_gui::app::Options;
-use hms_gui::command::{Command, Draft};
 
-use crate::bench::{SCENARIO, bench_with, click, folder, until};
+use crate::ui::bench::{SCENARIO, bench_with, click, folder, until};
 
 #[test]
 fn built_in_files_are_offered_anywhere_and_edits_of_them_are_saved_elsewhere() {

@@ -1,13 +1,13 @@
 //! Drawings without a pointer: what a click, a drag or a menu does, keys do as well.
 
+use crate::command::Command;
+use crate::panels::Panel;
 use egui::accesskit::{Role, Toggled};
 use egui::{Key, Modifiers};
 use egui_kittest::kittest::{NodeT, Queryable};
-use hms_gui::command::Command;
-use hms_gui::panels::Panel;
 use hms_machine::{Instant, NodeId};
 
-use crate::bench::{Bench, ran, searched};
+use crate::ui::bench::{Bench, ran, searched};
 
 fn press(bench: &mut Bench, key: Key) {
     bench.key_press(key);
@@ -132,7 +132,7 @@ fn tab_and_enter_lead_through_every_page() {
         });
         assert!(is_reached, "{label}");
         press(&mut bench, Key::Enter);
-        crate::bench::settle(&mut bench);
+        crate::ui::bench::settle(&mut bench);
     }
-    assert_eq!(bench.state().view.page, hms_gui::view::page::Page::Optimize);
+    assert_eq!(bench.state().view.page, crate::view::page::Page::Optimize);
 }

@@ -1,17 +1,17 @@
 //! Comparisons: of stored runs, of forks with their originals, and over more seeds.
 
+use crate::app::Options;
+use crate::command::Command;
+use crate::panels::Panel;
+use crate::view::RunId;
+use crate::view::compare::MORE_SEEDS;
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
-use hms_gui::app::Options;
-use hms_gui::command::Command;
-use hms_gui::panels::Panel;
-use hms_gui::view::RunId;
-use hms_gui::view::compare::MORE_SEEDS;
 use hms_study::presets::switched_off;
 use hms_trial::render_stack;
 
-use crate::bench::{Bench, SCENARIO, bench_with, folder, ran, until};
-use crate::fresh::write_run;
+use crate::ui::bench::{Bench, SCENARIO, bench_with, folder, ran, until};
+use crate::ui::fresh::write_run;
 
 /// An app in which two stored runs of one scenario and seed are compared: with healing, and
 /// without.

@@ -1,14 +1,14 @@
 //! Files and folders that are dropped on the window.
 
-use crate::bench::click;
+use crate::ui::bench::click;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use crate::command::Draft;
 use egui_kittest::kittest::Queryable;
-use hms_gui::command::Draft;
 
-use crate::bench::{Bench, SCENARIO, bench, folder, until};
-use crate::fresh::write_search;
+use crate::ui::bench::{Bench, SCENARIO, bench, folder, until};
+use crate::ui::fresh::write_search;
 
 /// A file as the window system hands it over.
 #[derive(Debug)]

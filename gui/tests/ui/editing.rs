@@ -1,12 +1,12 @@
 //! The service graph as an editor.
 
+use crate::command::{Command, Draft};
+use crate::view::page::Page;
 use egui::accesskit::Role;
 use egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
-use hms_gui::command::{Command, Draft};
-use hms_gui::view::page::Page;
 
-use crate::bench::{Bench, click, new_user, settle};
+use crate::ui::bench::{Bench, click, new_user, settle};
 
 fn retry_storm() -> (tempfile::TempDir, Bench) {
     let (folder, mut bench) = new_user();
@@ -122,7 +122,7 @@ fn a_model_without_faults_or_without_a_gain_says_what_to_do_next() {
     for button in ["Change the model", "Service frontend", "Inject a fault", fault, "3 Optimize"] {
         click(&mut bench, button);
     }
-    crate::bench::limit_trials(&mut bench, 20);
+    crate::ui::bench::limit_trials(&mut bench, 20);
     click(&mut bench, "Start optimization");
     bench.get_by_label_contains("Timeouts and retries were out of reach");
 }
@@ -150,7 +150,7 @@ fn a_saved_model_opens_with_its_settings_and_another_one_without_them() {
         settle(&mut bench);
     }
     let stack = bench.state().view.drafts.inputs.as_ref().unwrap().stack().clone();
-    std::fs::write(folder.path().join("other.toml"), crate::bench::SCENARIO).unwrap();
+    std::fs::write(folder.path().join("other.toml"), crate::ui::bench::SCENARIO).unwrap();
     for (file, expected) in [("other.toml", Default::default()), ("scenario.toml", stack)] {
         bench.state_mut().want(Command::Open(folder.path().join(file)));
         settle(&mut bench);

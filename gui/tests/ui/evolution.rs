@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
+use crate::app::Options;
+use crate::command::{Command, Draft};
+use crate::panels::Panel;
+use crate::view::search::{Pool, Search};
 use egui::accesskit::Role;
 use egui_kittest::kittest::{NodeT, Queryable};
-use hms_gui::app::Options;
-use hms_gui::command::{Command, Draft};
-use hms_gui::panels::Panel;
-use hms_gui::view::search::{Pool, Search};
 
-use crate::bench::{Bench, SCENARIO, bench_with, click, folder, searched, settle, until};
+use crate::ui::bench::{Bench, SCENARIO, bench_with, click, folder, searched, settle, until};
 
 fn search(bench: &Bench) -> Arc<Search> {
     Arc::clone(bench.state().view.search.as_ref().expect("a search is open"))

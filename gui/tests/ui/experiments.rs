@@ -3,19 +3,21 @@
 use std::fs;
 use std::path::Path;
 
+use crate::app::Options;
+use crate::command::{Command, Draft};
+use crate::view::experiment::{CampaignFiles, Compared, Design, Varied};
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
-use hms_gui::app::Options;
-use hms_gui::command::{Command, Draft};
-use hms_gui::view::experiment::{CampaignFiles, Compared, Design, Varied};
 use hms_inputs::{Inputs, Paths};
 use hms_lab::campaign_charts::sweep_charts;
 use hms_machine::Seed;
 use hms_study::campaign;
 use tempfile::TempDir;
 
-use crate::bench::{Bench, SCENARIO, bench_with, click, folder, new_user, press, settle, until};
-use crate::dropped::drop_on;
+use crate::ui::bench::{
+    Bench, SCENARIO, bench_with, click, folder, new_user, press, settle, until,
+};
+use crate::ui::dropped::drop_on;
 
 /// The page with the small scenario, and a changed form.
 fn form(change: impl FnOnce(&mut Design)) -> (TempDir, Bench) {
@@ -61,7 +63,7 @@ fn the_saved_campaign_gives_the_same_charts_and_a_configuration_opens_one_of_its
     assert_eq!(names_of_curves(&bench), ["your settings", "hasty \"one\"", "mine"]);
     click(&mut bench, "Save the campaign");
     let saved = campaign::load(&folder.path().join("small-experiment/campaign.toml")).unwrap();
-    let (_elsewhere, out) = crate::bench::folder();
+    let (_elsewhere, out) = crate::ui::bench::folder();
     let options = hms_lab::sweep::Options { out: Some(out.join("sweep")), ..Default::default() };
     hms_lab::sweep::run(&saved, &options, &|_| {}, &|| false).unwrap();
     assert_plots_as_the_command(&bench, &out.join("sweep"));
@@ -109,7 +111,7 @@ fn a_long_sweep_asks_first_plots_while_it_runs_and_keeps_its_runs_when_it_is_sto
 
 #[test]
 fn a_stopped_sweep_continues_from_its_folder_alone() {
-    let whole = crate::fresh::sweep();
+    let whole = crate::ui::fresh::sweep();
     let (folder, mut bench) = new_user();
     let stopped = folder.path().join("stopped");
     let options = hms_lab::sweep::Options {

@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::app::Options;
+use crate::command::Command;
+use crate::panels::Panel;
 use egui::accesskit::Role;
 use egui_kittest::kittest::{NodeT, Queryable};
-use hms_gui::app::Options;
-use hms_gui::command::Command;
-use hms_gui::panels::Panel;
 
-use crate::bench::{Bench, SCENARIO, bench_with, folder, searched, until};
+use crate::ui::bench::{Bench, SCENARIO, bench_with, folder, searched, until};
 
 /// An app in which the small scenario was run twice, which saves into a folder.
 fn saving(panel: Panel) -> (tempfile::TempDir, Bench, PathBuf) {

@@ -12,7 +12,7 @@ use hms_search::SearchPlan;
 use hms_study::campaign::{self, Sweep};
 use tempfile::TempDir;
 
-use crate::bench::SCENARIO;
+use crate::ui::bench::SCENARIO;
 
 const SEARCH: &str = r#"version = 1
 name = "small"

@@ -1,13 +1,13 @@
 //! How configurations changed: from run to run, from generation to generation, and beside a preset.
 
+use crate::command::{Command, Draft};
+use crate::panels::Panel;
+use crate::view::history::of_generations;
+use crate::view::search::Pool;
 use egui_kittest::kittest::Queryable;
-use hms_gui::command::{Command, Draft};
-use hms_gui::panels::Panel;
-use hms_gui::view::history::of_generations;
-use hms_gui::view::search::Pool;
 use hms_machine::format::counted;
 
-use crate::bench::{bench, ran, searched, until};
+use crate::ui::bench::{bench, ran, searched, until};
 
 #[test]
 fn without_anything_it_says_what_it_would_show() {

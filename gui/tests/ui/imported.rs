@@ -2,16 +2,16 @@
 
 use std::fs;
 
+use crate::command::Command;
+use crate::view::editing::{Edit, Fields};
+use crate::view::graph::Selection;
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
-use hms_gui::command::Command;
-use hms_gui::view::editing::{Edit, Fields};
-use hms_gui::view::graph::Selection;
 
-use crate::bench::{Bench, click, limit_trials, new_user, settle};
-use crate::dropped::drop_on;
-use crate::editing::enter;
-use crate::paths::{HAPROXY, traces};
+use crate::ui::bench::{Bench, click, limit_trials, new_user, settle};
+use crate::ui::dropped::drop_on;
+use crate::ui::editing::enter;
+use crate::ui::paths::{HAPROXY, traces};
 
 pub(crate) fn imported(files: &[(&str, &str)]) -> (tempfile::TempDir, Bench) {
     let (folder, mut bench) = new_user();

@@ -1,11 +1,11 @@
 //! What is kept between starts: layout, theme, and drafts with edits that no file has.
 
+use crate::app::{App, Options};
+use crate::command::{Command, Draft};
+use crate::panels::Panel;
 use egui_kittest::kittest::Queryable;
-use hms_gui::app::{App, Options};
-use hms_gui::command::{Command, Draft};
-use hms_gui::panels::Panel;
 
-use crate::bench::{SCENARIO, bench, click, settle, window};
+use crate::ui::bench::{SCENARIO, bench, click, settle, window};
 
 #[test]
 fn what_was_arranged_and_edited_is_there_again_at_the_next_start() {

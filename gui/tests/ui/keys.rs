@@ -1,13 +1,13 @@
 //! Keys and the palette: every action is found by its name, and its keys do what its name says.
 
+use crate::command::Command;
+use crate::palette::actions;
+use crate::panels::Panel;
+use crate::view::page::Page;
 use egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
-use hms_gui::command::Command;
-use hms_gui::palette::actions;
-use hms_gui::panels::Panel;
-use hms_gui::view::page::Page;
 
-use crate::bench::{SCENARIO, bench, bench_with, ran, until};
+use crate::ui::bench::{SCENARIO, bench, bench_with, ran, until};
 
 const DIGITS: [Key; 9] = [
     Key::Num1,
@@ -44,7 +44,7 @@ fn each_panel_has_a_digit_that_brings_it_to_the_front() {
 #[test]
 fn keys_run_pause_and_cancel() {
     let long = SCENARIO.replace("duration = \"10s\"", "duration = \"2h\"");
-    let mut bench = bench_with(hms_gui::app::Options::default(), &long);
+    let mut bench = bench_with(crate::app::Options::default(), &long);
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     bench.key_press_modifiers(Modifiers::COMMAND, Key::Enter);
     until(&mut bench, "the run", |app| app.view.live.is_some());
@@ -65,7 +65,8 @@ fn keys_step_through_events() {
             .as_ref()
             .is_some_and(|moment| moment.now.as_nanos() <= 5_000_000_000 && moment.events > 0)
     });
-    let events = |bench: &crate::bench::Bench| bench.state().view.moment.as_ref().unwrap().events;
+    let events =
+        |bench: &crate::ui::bench::Bench| bench.state().view.moment.as_ref().unwrap().events;
     let before = events(&bench);
     bench.key_press_modifiers(Modifiers::ALT, Key::ArrowRight);
     until(&mut bench, "the step", |app| app.view.moment.as_ref().unwrap().events == before + 1);

@@ -1,13 +1,13 @@
 //! Panels that are closed and split stay so at the next start, come back when they are asked for,
 //! and are put back together.
 
+use crate::app::{App, Options};
+use crate::command::Command;
+use crate::panels::Panel;
 use egui::{Pos2, pos2, vec2};
 use egui_kittest::kittest::Queryable;
-use hms_gui::app::{App, Options};
-use hms_gui::command::Command;
-use hms_gui::panels::Panel;
 
-use crate::bench::{Bench, bench};
+use crate::ui::bench::{Bench, bench};
 
 const NO_RUN: &str = "No run to show. Run a scenario, or open a results folder (Ctrl+O).";
 const COMPARE: &str = "No run to compare. Run a scenario twice, with other stacks or seeds, or fork one in Time travel.";
@@ -16,7 +16,7 @@ const COMPARE: &str = "No run to compare. Run a scenario twice, with other stack
 fn restart(bench: &mut Bench) -> Bench {
     let saved = bench.state().saved().expect("it takes no screenshot");
     let mut app = App::from_saved(Options::default(), Some(&saved));
-    app.want(Command::Go(hms_gui::view::page::Page::Inspect));
+    app.want(Command::Go(crate::view::page::Page::Inspect));
     let mut again = egui_kittest::Harness::builder()
         .with_size([1280.0, 800.0])
         .build_ui_state(|ui, app: &mut App| app.frame(ui), app);

@@ -1,12 +1,12 @@
 //! The end of the app: nothing is lost without a question, and recent runs are there again.
 
+use crate::app::{App, Options};
+use crate::command::Command;
+use crate::panels::Panel;
 use egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
-use hms_gui::app::{App, Options};
-use hms_gui::command::Command;
-use hms_gui::panels::Panel;
 
-use crate::bench::{ran, until};
+use crate::ui::bench::{ran, until};
 
 #[test]
 fn quitting_asks_when_a_fork_would_be_lost_and_staying_loses_nothing() {

@@ -1,11 +1,11 @@
 //! Metrics are queried by example and by text, and rollouts are shown step by step.
 
+use crate::app::Options;
+use crate::command::Command;
+use crate::panels::Panel;
 use egui_kittest::kittest::Queryable;
-use hms_gui::app::Options;
-use hms_gui::command::Command;
-use hms_gui::panels::Panel;
 
-use crate::bench::{SCENARIO, bench_with, ran, until};
+use crate::ui::bench::{SCENARIO, bench_with, ran, until};
 
 #[test]
 fn every_example_has_a_result_and_a_wrong_query_is_explained() {

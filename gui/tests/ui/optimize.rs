@@ -1,15 +1,15 @@
 //! The Optimize page with HMS's own stack: its form, its front, its changes and its export.
 
+use crate::app::{App, Options};
+use crate::command::Command;
+use crate::view::optimization::Optimization;
+use crate::view::search::Pool;
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
-use hms_gui::app::{App, Options};
-use hms_gui::command::Command;
-use hms_gui::view::optimization::Optimization;
-use hms_gui::view::search::Pool;
 use hms_search::RESULT_FILE;
 use hms_search::folder::{StoredResult, with_overrides};
 
-use crate::bench::{Bench, click, limit_trials, new_user, press, settle, until, window};
+use crate::ui::bench::{Bench, click, limit_trials, new_user, press, settle, until, window};
 
 pub(crate) fn self_healing() -> (tempfile::TempDir, Bench) {
     let (folder, mut bench) = new_user();

@@ -1,13 +1,13 @@
 //! Each panel, clicked through by accessibility label.
 
+use crate::command::Command;
+use crate::panels::Panel;
+use crate::view::run::Led;
+use crate::worker::TRAVELS_MAX;
 use egui::accesskit::Role;
 use egui_kittest::kittest::{NodeT, Queryable};
-use hms_gui::command::Command;
-use hms_gui::panels::Panel;
-use hms_gui::view::run::Led;
-use hms_gui::worker::TRAVELS_MAX;
 
-use crate::bench::{bench, click, model_tab, press, ran, settle, until};
+use crate::ui::bench::{bench, click, model_tab, press, ran, settle, until};
 
 #[test]
 fn simulate_runs_several_seeds_and_shows_their_figures() {
@@ -71,7 +71,7 @@ fn live_run_can_be_watched_slowly_paused_and_cancelled() {
     bench.run_steps(2);
     bench.get_all_by_label("Continue").next().unwrap().click();
     let at = |speed| {
-        move |app: &hms_gui::app::App| {
+        move |app: &crate::app::App| {
             app.view.live.as_ref().is_some_and(|live| live.speed == Some(speed))
         }
     };
@@ -133,7 +133,7 @@ fn time_travel_shows_what_a_host_has_measured_up_to_the_instant() {
     let mut bench = ran(Panel::Travel);
     bench.state_mut().want(Command::SelectNode(Some(hms_machine::NodeId(1))));
     bench.state_mut().want(Command::Seek(hms_machine::Instant::from_nanos(5_000_000_000)));
-    let measured = |app: &hms_gui::app::App| {
+    let measured = |app: &crate::app::App| {
         let moment = app.view.moment.as_ref()?;
         (moment.now.as_nanos() == 5_000_000_000).then(|| moment.readings.first().cloned()).flatten()
     };

@@ -1,11 +1,11 @@
 //! The form of the self-healing stack.
 
+use crate::command::{Command, Draft};
 use egui::accesskit::Role;
 use egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
-use hms_gui::command::{Command, Draft};
 
-use crate::bench::{Bench, model_tab, press, settle};
+use crate::ui::bench::{Bench, model_tab, press, settle};
 
 fn type_into(bench: &mut Bench, label: &str, text: &str) {
     bench.get_by_role_and_label(Role::TextInput, label).focus();

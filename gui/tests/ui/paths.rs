@@ -4,17 +4,17 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
+use crate::command::Command;
+use crate::view::page::Page;
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
-use hms_gui::command::Command;
-use hms_gui::view::page::Page;
 use hms_inputs::{Inputs, Paths};
 use hms_lab::evolve::{Options, scenario};
 use hms_machine::Seed;
 use hms_search::{SearchPlan, percent};
 
-use crate::bench::{Bench, click, limit_trials, new_user, press, settle};
-use crate::dropped::drop_on;
+use crate::ui::bench::{Bench, click, limit_trials, new_user, press, settle};
+use crate::ui::dropped::drop_on;
 
 pub(crate) const RETRY_STORM: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../experiments/scenarios/retry-storm.toml");
@@ -78,7 +78,6 @@ fn three_clicks_optimize_the_retry_storm_and_give_the_figures_of_the_command() {
 }
 
 /// Clicks from a run of `file` through all pages, and calls `look` on each.
-#[expect(clippy::unwrap_used, reason = "a test's helper fails its test")]
 pub(crate) fn optimize_the_retry_storm(
     folder: &tempfile::TempDir,
     mut bench: Bench,

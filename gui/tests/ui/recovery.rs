@@ -1,15 +1,15 @@
 //! What a run was like for clients: why they lost requests, and the objectives that the scenario
 //! sets.
 
-use crate::bench::{click, new_user, settle};
+use crate::app::Options;
+use crate::command::Command;
+use crate::panels::Panel;
+use crate::ui::bench::{click, new_user, settle};
 use egui_kittest::kittest::Queryable;
-use hms_gui::app::Options;
-use hms_gui::command::Command;
-use hms_gui::panels::Panel;
 use hms_machine::format::counted;
 use hms_trial::Subject;
 
-use crate::bench::{Bench, SCENARIO, bench_with, folder, ran, until};
+use crate::ui::bench::{Bench, SCENARIO, bench_with, folder, ran, until};
 
 /// The small scenario, of which every other call fails, with objectives of its own.
 fn failing() -> String {
@@ -111,7 +111,7 @@ fn a_run_has_the_reason_and_the_times_to_detect_of_the_command() {
         chronicle.episodes[2].detection_seconds, None,
         "no objective counts so short a stall"
     );
-    bench.get_by_label(&hms_gui::figures::seconds(
+    bench.get_by_label(&crate::figures::seconds(
         chronicle.incidents.number("detection_s").unwrap()[2],
     ));
 }

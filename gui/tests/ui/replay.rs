@@ -1,12 +1,12 @@
 //! A run that is watched: its end stays on screen, and it can be played, changed and compared.
 
+use crate::command::Command;
+use crate::panels::Panel;
+use crate::view::injection::Injection;
 use egui_kittest::kittest::Queryable;
-use hms_gui::command::Command;
-use hms_gui::panels::Panel;
-use hms_gui::view::injection::Injection;
 use hms_machine::{Instant, NodeId};
 
-use crate::bench::{bench, ran, until};
+use crate::ui::bench::{bench, ran, until};
 
 const fn at(millis: u64) -> Instant {
     Instant::from_nanos(millis * 1_000_000)
@@ -62,7 +62,7 @@ fn a_host_can_be_broken_at_the_end_of_a_run() {
     bench.state_mut().want(Command::SelectNode(Some(NodeId(1))));
     bench.state_mut().want(Command::Seek(at(10_000)));
     bench.run_steps(4);
-    crate::bench::click(&mut bench, "Break it");
+    crate::ui::bench::click(&mut bench, "Break it");
     assert_eq!(bench.state().view.run().unwrap().forked.unwrap().1, at(5_000));
 }
 
@@ -100,7 +100,7 @@ fn the_same_faults_without_healing_are_compared_with_the_run() {
     );
     let off = "version = 1\nextends = 'off'";
     let inputs = hms_inputs::Inputs::from_edited(
-        crate::bench::SCENARIO,
+        crate::ui::bench::SCENARIO,
         off,
         "".as_ref(),
         hms_machine::Seed(1),
@@ -113,7 +113,7 @@ fn the_same_faults_without_healing_are_compared_with_the_run() {
 #[test]
 fn a_stored_run_has_its_instants_restored_before_it_is_forked() {
     use hms_results::{Build, write};
-    let (_guard, path) = crate::bench::folder();
+    let (_guard, path) = crate::ui::bench::folder();
     let mut bench = ran(Panel::Live);
     let inputs = bench.state().view.run().unwrap().chronicle.inputs.clone();
     write(&path.join("run"), &inputs, &inputs.trial().run().unwrap(), &Build::default()).unwrap();
@@ -128,16 +128,16 @@ fn a_stored_run_has_its_instants_restored_before_it_is_forked() {
 
 #[test]
 fn a_run_of_an_earlier_release_is_recomputed_beside_the_stored_one_and_can_be_forked() {
-    let (_guard, path) = crate::bench::folder();
+    let (_guard, path) = crate::ui::bench::folder();
     let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/stored/results-02af012d.tar.gz");
     let tar = std::process::Command::new("tar").args(["-xzf", archive]).current_dir(&path).status();
     assert!(tar.unwrap().success());
-    let (_results, mut bench) = crate::bench::new_user();
+    let (_results, mut bench) = crate::ui::bench::new_user();
     bench.state_mut().want(Command::Open(path.join("run")));
-    crate::bench::settle(&mut bench);
+    crate::ui::bench::settle(&mut bench);
     bench.state_mut().want(Command::Seek(at(6_000)));
     bench.run_steps(4);
-    crate::bench::click(&mut bench, "Replay to see the traffic");
+    crate::ui::bench::click(&mut bench, "Replay to see the traffic");
     bench.get_by_label_contains("These figures are recomputed");
     bench.get_by_label_contains("Recomputed with the current model.");
     until(&mut bench, "the moment", |app| app.view.moment.is_some());

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use crate::command::Command;
+use crate::view::page::Page;
 use egui_kittest::kittest::Queryable;
-use hms_gui::command::Command;
-use hms_gui::view::page::Page;
 
-use crate::bench::{Bench, click, new_user, settle, until};
-use crate::dropped::drop_on;
+use crate::ui::bench::{Bench, click, new_user, settle, until};
+use crate::ui::dropped::drop_on;
 
 /// Services that call each other in a chain, each with its replicas.
 fn manifests(services: &[(&str, u32)]) -> String {

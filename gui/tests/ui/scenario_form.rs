@@ -4,7 +4,7 @@ use egui::accesskit::Role;
 use egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
 
-use crate::bench::{click, model_tab, until};
+use crate::ui::bench::{click, model_tab, until};
 
 #[test]
 fn a_service_gets_other_replicas_by_typing_a_number() {

@@ -4,3 +4,4 @@ mod crashed_leader;
 mod elections;
 mod network;
 mod partial_cuts;
+mod systems;

@@ -6,10 +6,10 @@ mod themes;
 use egui_kittest::SnapshotOptions;
 use egui_kittest::kittest::Queryable;
 use egui_kittest::wgpu::{create_render_state, default_wgpu_setup};
-use hms_gui::command::Command;
-use hms_gui::panels::Panel;
+use crate::command::Command;
+use crate::panels::Panel;
 
-use crate::bench::{Bench, bench_with, model_tab, ran, searched, until};
+use crate::ui::bench::{Bench, bench_with, model_tab, ran, searched, until};
 
 /// Mesa's software driver for Vulkan made the stored pictures. Others smooth outlines differently.
 fn assert_reference_renderer() {
@@ -96,15 +96,15 @@ fn compare() {
 #[ignore = "needs Mesa's Vulkan renderer"]
 fn live() {
     let mut bench = bench_with(
-        hms_gui::app::Options { panel: Some(Panel::Live), ..Default::default() },
-        crate::bench::SCENARIO,
+        crate::app::Options { panel: Some(Panel::Live), ..Default::default() },
+        crate::ui::bench::SCENARIO,
     );
     until(&mut bench, "the check", |app| app.view.drafts.is_ready() && !app.is_busy());
     // A run that is held at the instant at which the cluster has been cut in two.
     let mut recording =
         hms_inspect::session::Recording::new(bench.state().view.drafts.inputs.clone().unwrap());
     recording.advance(hms_machine::Instant::from_nanos(6_500_000_000), &mut || true).unwrap();
-    let mut live = hms_gui::view::live::Live::new(0, &recording);
+    let mut live = crate::view::live::Live::new(0, &recording);
     live.paused = true;
     bench.state_mut().view.live = Some(live);
     picture(&mut bench, "live");

@@ -4,15 +4,15 @@ use std::path::Path;
 
 use egui::vec2;
 use egui_kittest::kittest::Queryable;
-use hms_gui::command::Command;
+use crate::command::Command;
 
 use super::picture;
-use crate::bench::{Bench, click, new_user, settle};
-use crate::experiments::names_of_curves;
-use crate::imported::imported;
-use crate::optimize::self_healing;
-use crate::paths::{RETRY_STORM, optimize_the_retry_storm};
-use crate::risks::review;
+use crate::ui::bench::{Bench, click, new_user, settle};
+use crate::ui::experiments::names_of_curves;
+use crate::ui::imported::imported;
+use crate::ui::optimize::self_healing;
+use crate::ui::paths::{RETRY_STORM, optimize_the_retry_storm};
+use crate::ui::risks::review;
 
 /// Compares the page with its stored picture, and writes it at both sizes into `HMS_PICTURES`.
 fn compare_picture(bench: &mut Bench, name: &str) {

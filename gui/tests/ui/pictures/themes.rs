@@ -4,11 +4,11 @@
 //! With `HMS_PICTURES=DIR` the pictures are written there as well, to be looked at.
 
 use egui::{Visuals, vec2};
-use hms_gui::command::Command;
-use hms_gui::panels::Panel;
+use crate::command::Command;
+use crate::panels::Panel;
 use image::RgbaImage;
 
-use crate::bench::{Bench, ran, until};
+use crate::ui::bench::{Bench, ran, until};
 
 const SIZES: [(f32, f32); 3] = [(1280.0, 720.0), (1600.0, 1000.0), (2560.0, 1440.0)];
 

@@ -1,4 +1,4 @@
-//! The app clicked through by accessibility label, its pictures, and the real program in a window.
+//! The app clicked through by accessibility label, and its pictures.
 
 mod bad_input;
 mod bench;
@@ -28,5 +28,3 @@ mod recovery;
 mod replay;
 mod risks;
 mod scenario_form;
-#[cfg(feature = "pictures")]
-mod window;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use eframe::{App as _, Storage};
 use hms_gui::app::{App, Options};
 
-use crate::bench::{SCENARIO, folder};
+const SCENARIO: &str = include_str!("small.toml");
 
 /// A display of its own, ended with the test.
 struct Display {
@@ -56,7 +56,8 @@ fn display_with(more: &[&str]) -> Option<Display> {
 #[ignore = "needs Xvfb"]
 fn w3_the_program_runs_a_scenario_and_its_window_shows_the_result() {
     let display = display().expect("Xvfb starts");
-    let (_guard, path) = folder();
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().to_owned();
     let scenario = path.join("small.toml");
     let picture = path.join("window.png");
     std::fs::write(&scenario, SCENARIO).unwrap();
@@ -125,7 +126,8 @@ fn ended(program: &mut Command) -> (bool, String) {
 
 #[test]
 fn without_a_display_the_program_says_what_it_needs() {
-    let (_guard, path) = folder();
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().to_owned();
     let mut program = Command::new(env!("CARGO_BIN_EXE_hms-gui"));
     program
         .env_remove("DISPLAY")
@@ -144,7 +146,8 @@ fn without_a_display_the_program_says_what_it_needs() {
 #[ignore = "needs Xvfb"]
 fn without_opengl_the_program_says_what_it_needs() {
     let display = display_with(&["-extension", "GLX"]).expect("Xvfb starts");
-    let (_guard, path) = folder();
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().to_owned();
     let mut program = Command::new(env!("CARGO_BIN_EXE_hms-gui"));
     program
         .env("DISPLAY", &display.name)
@@ -161,7 +164,8 @@ fn without_opengl_the_program_says_what_it_needs() {
 #[ignore = "needs Xvfb, xdotool and xclip"]
 fn another_program_reads_what_the_window_has_copied() {
     let display = display().expect("Xvfb starts");
-    let (_guard, path) = folder();
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().to_owned();
     let scenario = path.join("small.toml");
     std::fs::write(&scenario, SCENARIO).unwrap();
     let on_display = |program: &str, arguments: &[&str]| {
