@@ -41,9 +41,10 @@ fn quality(
     hypervolume(&points, reference)
 }
 
-/// Median quality of three seeds: of the portfolio, and of each member with all evaluations for
+/// Median quality of some seeds: of the portfolio, and of each member with all evaluations for
 /// itself.
 fn medians(
+    seeds: u64,
     space: &Bounds,
     problem: &impl Problem<Genome = Vec<f64>>,
     evaluations: u64,
@@ -51,9 +52,9 @@ fn medians(
 ) -> (f64, Vec<f64>) {
     let portfolio = |seed| portfolio_multi(space, reference.len(), 100, Seed(seed));
     let median = |run: &dyn Fn(u64) -> f64| {
-        let mut found = [1, 2, 3].map(run);
+        let mut found: Vec<f64> = (1..=seeds).map(run).collect();
         found.sort_by(f64::total_cmp);
-        found[1]
+        found[found.len() / 2]
     };
     let alone = |place: usize| {
         let member =
@@ -68,17 +69,27 @@ fn medians(
 
 /// What it costs not to know which member is the better one, as a share of the better one's
 /// hypervolume.
-#[test]
-fn a_portfolio_is_between_its_members_with_two_objectives_and_pays_a_twentieth_with_three() {
+fn check_portfolio(seeds: u64) {
     let sphere = Dtlz::new(2, 3).unwrap();
     let found = [
-        ("ZDT1", 0.015, true, medians(&Zdt::One.bounds(), &Zdt::One, 10_000, &[1.1; 2])),
-        ("ZDT4", 0.005, true, medians(&Zdt::Four.bounds(), &Zdt::Four, 25_000, &[1.1; 2])),
-        ("DTLZ2", 0.05, false, medians(&sphere.bounds(), &sphere, 10_000, &[1.1; 3])),
+        ("ZDT1", 0.015, true, medians(seeds, &Zdt::One.bounds(), &Zdt::One, 10_000, &[1.1; 2])),
+        ("ZDT4", 0.005, true, medians(seeds, &Zdt::Four.bounds(), &Zdt::Four, 25_000, &[1.1; 2])),
+        ("DTLZ2", 0.05, false, medians(seeds, &sphere.bounds(), &sphere, 10_000, &[1.1; 3])),
     ];
     for (name, margin, between, (portfolio, alone)) in found {
         let (worst, best) = (alone[0].min(alone[1]), alone[0].max(alone[1]));
         assert!(portfolio > (1.0 - margin) * best, "{name} {portfolio} {alone:?}");
         assert!(!between || portfolio > worst, "{name} {portfolio} {alone:?}");
     }
+}
+
+#[test]
+fn a_portfolio_is_between_its_members_with_two_objectives_and_pays_a_twentieth_with_three() {
+    check_portfolio(1);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_portfolio_is_close_to_its_best_member_in_the_median_of_three_seeds() {
+    check_portfolio(3);
 }

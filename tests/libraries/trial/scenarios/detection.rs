@@ -158,21 +158,31 @@ fn under_loss_pauses_and_slow_hosts_one_suspicion_in_a_hundred_is_wrong_and_most
     assert!(wrong as f64 > 0.1 * (right + wrong) as f64, "{right} right, {wrong} wrong");
 }
 
-#[test]
-fn a_loss_of_one_message_in_twenty_in_a_zone_is_detected_within_a_second_and_not_with_links_off() {
+fn check_detection_of_loss(count: usize) {
     let loss = "[[fault]]\nkind = \"loss\"\nat = \"40s\"\nfor = \"30s\"\nshare = 0.05\ntarget = { \
         zone = 1 }\n";
     // Failing calls show it as well, later.
     let on = with(|stack| stack.anomaly.enabled = false);
     let off = with(|stack| (stack.anomaly.enabled, stack.links.enabled) = (false, false));
-    let seeds = 1_000..1_006;
+    let seeds = (1_000..).take(count);
     let seen: Vec<_> =
         seeds.clone().flat_map(|seed| times(&[run(loss, on.clone(), seed)], &["loss"])).collect();
-    assert_eq!(seen.len(), 6);
+    assert_eq!(seen.len(), count);
     assert!(p99(&seen) < 1.0, "{seen:?}");
     let late: Vec<_> =
         seeds.take(2).flat_map(|seed| times(&[run(loss, off.clone(), seed)], &["loss"])).collect();
     assert!(late.iter().all(|time| time.is_none_or(|time| time > 1.0)), "{late:?}");
+}
+
+#[test]
+fn a_loss_of_one_message_in_twenty_in_a_zone_is_detected_within_a_second_and_not_with_links_off() {
+    check_detection_of_loss(2);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_loss_in_a_zone_is_detected_within_a_second_on_six_seeds() {
+    check_detection_of_loss(6);
 }
 
 #[test]

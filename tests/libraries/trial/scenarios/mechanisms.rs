@@ -240,7 +240,11 @@ fault = [{ kind = "errors", share = 0.3, at = "15s", for = "20s", target.service
 #[test]
 fn the_budget_halves_the_errors_of_a_retry_storm_behind_the_callee() {
     let [with, without] = ["", "retry_budget.trust_shedding = false"].map(|settings| {
-        mean(error_rates("harm/retry-storm-behind-callee", &parse_stack(settings).unwrap()))
+        mean(&error_rates(
+            "harm/retry-storm-behind-callee",
+            &parse_stack(settings).unwrap(),
+            &SEEDS,
+        ))
     });
     assert!(2.0 * with < without, "{with} % against {without} %");
 }
