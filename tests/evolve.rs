@@ -102,8 +102,8 @@ fn without_a_named_folder_the_same_command_continues_and_an_edited_campaign_gets
     let bench = bench();
     let short = CAMPAIGN.replace("generations = 6", "generations = 1");
     fs::write(bench.path("campaign.toml"), &short).unwrap();
-    let first = json(&bench.run(&["--json"]));
-    let again = json(&bench.run(&["--json"]));
+    let first = json(&bench.run(&["--no-stress", "--json"]));
+    let again = json(&bench.run(&["--no-stress", "--json"]));
     assert_eq!((&first["out"], &again["out"]), (&"results/small".into(), &"results/small".into()));
     assert_eq!(
         (&again["hash"], &again["trials_run"]),
@@ -111,17 +111,17 @@ fn without_a_named_folder_the_same_command_continues_and_an_edited_campaign_gets
         "nothing is run twice"
     );
     fs::write(bench.path("campaign.toml"), short.replace("held_out = 3", "held_out = 4")).unwrap();
-    let edited = bench.run(&["--json"]);
+    let edited = bench.run(&["--no-stress", "--json"]);
     assert_eq!(json(&edited)["out"], "results/small-2");
     let told = String::from_utf8_lossy(&edited.stderr);
     assert!(told.contains("results/small holds another search"), "{told}");
     assert_eq!(
-        json(&bench.run(&["--json", "--resume"]))["out"],
+        json(&bench.run(&["--no-stress", "--json", "--resume"]))["out"],
         "results/small-2",
         "the one that was edited"
     );
     assert_eq!(
-        json(&bench.run(&["--json", "--fresh"]))["out"],
+        json(&bench.run(&["--no-stress", "--json", "--fresh"]))["out"],
         "results/small-2",
         "the search before the edit stays"
     );

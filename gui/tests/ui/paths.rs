@@ -74,6 +74,7 @@ fn three_clicks_optimize_the_retry_storm_and_give_the_figures_of_the_command() {
     drop_on(&mut bench, std::slice::from_ref(&file));
     settle(&mut bench);
     click(&mut bench, "Simulate");
+    bench.state_mut().view.request.genes = vec!["connections".to_owned()];
     optimize_the_retry_storm(&folder, bench, &file, |_, _| {});
 }
 
@@ -189,6 +190,7 @@ fn dropped_traces_and_settings_become_a_patch_without_typing() {
     settle(&mut bench);
     bench.get_by_label_contains("Imported 1 service. The model matches the traces");
     bench.get_by_label("Service store");
+    bench.state_mut().view.request.genes = vec!["retry".to_owned()];
     limit_trials(&mut bench, 400);
     for button in ["Simulate", "Optimize this", "Start optimization"] {
         click(&mut bench, button);
