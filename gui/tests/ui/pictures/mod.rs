@@ -3,11 +3,11 @@
 mod pages;
 mod themes;
 
+use crate::command::Command;
+use crate::panels::Panel;
 use egui_kittest::SnapshotOptions;
 use egui_kittest::kittest::Queryable;
 use egui_kittest::wgpu::{create_render_state, default_wgpu_setup};
-use crate::command::Command;
-use crate::panels::Panel;
 
 use crate::ui::bench::{Bench, bench_with, model_tab, ran, searched, until};
 

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
+use crate::command::Command;
 use egui::vec2;
 use egui_kittest::kittest::Queryable;
-use crate::command::Command;
 
 use super::picture;
 use crate::ui::bench::{Bench, click, new_user, settle};

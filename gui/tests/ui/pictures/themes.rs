@@ -3,9 +3,9 @@
 //!
 //! With `HMS_PICTURES=DIR` the pictures are written there as well, to be looked at.
 
-use egui::{Visuals, vec2};
 use crate::command::Command;
 use crate::panels::Panel;
+use egui::{Visuals, vec2};
 use image::RgbaImage;
 
 use crate::ui::bench::{Bench, ran, until};

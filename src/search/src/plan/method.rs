@@ -174,7 +174,8 @@ pub(crate) struct Method {
     pub(crate) weakness_price_max: f64,
     /// A change's part in the gain is measured on one in so many seeds.
     pub(crate) gainful_one_in: usize,
-    /// Whether the choice first removes all needless changes at once, since its trials are costly.
+    /// Whether the choice first removes all needless changes at once, since its trials are costly or
+    /// the changes many.
     pub(crate) removes_at_once: bool,
     pub(crate) checks: Vec<Check>,
     /// What the winner may make worse in a review. The verdict and the stress test always allow
@@ -260,7 +261,7 @@ impl Method {
                 WEAKNESS_PRICE_MAX
             },
             gainful_one_in: 1,
-            removes_at_once: false,
+            removes_at_once: !settings.is_guided(),
             checks: checks
                 .into_iter()
                 .filter_map(|(check, is_due)| is_due.then_some(check))

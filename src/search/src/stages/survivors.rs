@@ -62,7 +62,7 @@ fn add_broad_changes(
     let mut steps =
         vec![rank(trials, &scoring, &Vec::from_iter(members), sample)?.remove(0).changes];
     for _ in 0..ADDITIONS_MAX {
-        if steps[0].len() == CHANGES_MAX {
+        if steps[0].len() >= CHANGES_MAX {
             // Needless changes would leave no room for another.
             steps[0] = choose_among(trials, &scoring, &steps[..1])?.remove(0).changes;
         }
@@ -109,8 +109,9 @@ fn entrants(
     sample: Sample<'_>,
 ) -> Result<Vec<Changes>, Stopped> {
     let space = &trials.plan.space;
-    let is_allowed =
-        |rival: &Changes| (1..=CHANGES_MAX).contains(&rival.len()) && space.is_valid(rival);
+    // The leader of a named algorithm can have more changes.
+    let most = CHANGES_MAX.max(leader.len());
+    let is_allowed = |rival: &Changes| (1..=most).contains(&rival.len()) && space.is_valid(rival);
     let worst = worst_cases(trials, scoring, leader, sample)?;
     let worst = Sample::new(&worst, &[]);
     let all = BTreeSet::from_iter(rivals.into_iter().filter(is_allowed).chain([leader.clone()]));
