@@ -61,7 +61,6 @@ fn a_campaign_that_was_killed_and_interrupted_continues_and_ends_with_the_same_b
         !bench.path("killed/runs.parquet").exists() && !bench.path("killed/manifest.json").exists()
     );
 
-    // An interrupt commits what is finished, too.
     if cfg!(unix) {
         let mut shards = (2..).map(|number| format!("shards/{number:06}"));
         let next = shards.find(|shard| !bench.path("killed").join(shard).exists()).unwrap();

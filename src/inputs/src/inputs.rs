@@ -403,9 +403,11 @@ pub fn side_file(folder: &Path, name: &str) -> Result<String, String> {
 struct ScenarioDigest {
     /// It has hashed the scenario's meaning and its files.
     hasher: blake3::Hasher,
-    /// For the keys that were filled in before that, 1 where the file says more than they show.
+    /// The result of [`fill_in_retries`].
     stated: Vec<u8>,
+    /// The result of [`fill_in_idempotence`].
     overruled: Vec<u8>,
+    /// For each autoscaler, the result of filling in its windows.
     behaviors: Vec<u8>,
 }
 

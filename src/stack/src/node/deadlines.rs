@@ -71,9 +71,9 @@ impl Node {
         self.deadlines = self.find_deadlines();
     }
 
-    /// Panics if a handler has moved a deadline without storing it.
+    /// Panics if a handler has moved a deadline without storing it. Tests call this after each input.
     #[cold]
-    pub(super) fn check_deadlines(&self) {
+    pub fn check_deadlines(&self) {
         assert_eq!(self.deadlines, self.find_deadlines());
     }
 

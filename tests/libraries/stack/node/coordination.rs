@@ -169,13 +169,12 @@ fn a_replica_with_open_breakers_at_one_caller_is_avoided_by_all_if_one_caller_is
         cluster.load(0, ms(5), secs(3));
         assert!(!cluster.records_of(opened).is_empty(), "the edge has opened its breaker");
         let told = cluster
-            .log
-            .iter()
+            .log()
             .any(|line| line.contains("Leads") && line.contains("avoided: {AgentId(1)"));
         assert_eq!(told, avoided);
         cluster.script(1).outcome = CallOutcome::Ok;
         cluster.load(10_000, ms(20), secs(60));
-        let last = cluster.log.iter().rfind(|line| line.contains("Leads")).unwrap();
+        let last = cluster.log().rfind(|line| line.contains("Leads")).unwrap();
         assert!(last.contains("avoided: {}"), "{last}");
     }
 }

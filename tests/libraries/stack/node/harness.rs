@@ -145,7 +145,7 @@ pub(crate) struct Cluster {
     pub(crate) sync: BTreeMap<NodeId, Duration>,
     pub(crate) cut: BTreeSet<(NodeId, NodeId)>,
     /// Everything a node did, in words.
-    pub(crate) log: Vec<String>,
+    log: Vec<(Instant, NodeId, Effect<StackMessage>)>,
     random: Vec<NodeRandom>,
     pub(crate) disks: Vec<Vec<Vec<u8>>>,
     boots: Vec<u64>,
@@ -389,6 +389,11 @@ impl Cluster {
         self.later(DELAY, Event::Input(node, boot, input));
     }
 
+    /// All effects so far, one line each.
+    pub(crate) fn log(&self) -> impl DoubleEndedIterator<Item = String> {
+        self.log.iter().map(|(at, node, effect)| format!("{at} {node:?} {effect:?}"))
+    }
+
     pub(crate) fn feed(&mut self, node: NodeId, input: Input<StackMessage>) {
         let Some(machine) = &mut self.nodes[node.index()] else { return };
         let mut effects = Vec::new();
@@ -402,8 +407,9 @@ impl Cluster {
                 &mut effects,
             ),
         );
+        machine.check_deadlines();
         for effect in effects {
-            self.log.push(format!("{} {node:?} {effect:?}", self.now));
+            self.log.push((self.now, node, effect.clone()));
             self.carry_out(node, effect);
         }
     }

@@ -188,9 +188,8 @@ fn a_leader_asks_for_votes_while_something_is_left_to_move_and_then_no_more() {
     for configuration in modes() {
         let mut cluster = six(configuration);
         cluster.run(secs(5));
-        let asked = |cluster: &Cluster| {
-            cluster.log.iter().filter(|line| line.contains("RequestVote")).count()
-        };
+        let asked =
+            |cluster: &Cluster| cluster.log().filter(|line| line.contains("RequestVote")).count();
         let before = asked(&cluster);
         cluster.crash(NodeId(2));
         cluster.run(secs(10));

@@ -160,7 +160,7 @@ proptest! {
             cluster.run(secs(2));
             steps.iter().for_each(|step| take(&mut cluster, step, &mut next));
             cluster.run(secs(5));
-            cluster.log
+            cluster.log().collect::<Vec<_>>()
         };
         prop_assert_eq!(run(), run());
     }
@@ -189,7 +189,7 @@ fn a_component_that_is_off_says_and_does_nothing() {
         cluster.load(0, ms(20), secs(5));
         cluster.run(secs(10));
         for word in silent {
-            let said = cluster.log.iter().find(|line| line.contains(word));
+            let said = cluster.log().find(|line| line.contains(word));
             assert_eq!(said, None, "{word}");
         }
     }

@@ -1,5 +1,5 @@
 //! Each mechanism of the default stack lowers the error rate in a scenario, and each fix of a harm
-//! does. With `--include-ignored --nocapture`, the tests print the error rates.
+//! does. With `--ignored --nocapture`, the tests print the error rates of four seeds.
 
 use hms_stack::Configuration;
 use hms_trial::parse_stack;
