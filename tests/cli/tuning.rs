@@ -370,12 +370,7 @@ fn the_stress_test_protects_delayed_calls_in_a_search_of_all_settings() {
 fn after_the_load_has_changed_a_warm_start_has_the_gain_in_its_first_generation() {
     let bench = with_a_hanging_replica();
     let search = ["evolve", "mine.toml", "--no-stress", "--json", "--trials"];
-    let first = bench
-        .hms(
-            &[&search[..], &["100", "--genes", "timeout,retry.timeouts", "--out", "first"]]
-                .concat(),
-        )
-        .json();
+    let first = bench.hms(&[&search[..], &["300", "--out", "first"]].concat()).json();
     let changed =
         ["1", "--set", "load.users.arrivals=40/s", "--seed", "2", "--warm-start", "first"];
     let again = bench.hms(&[&search[..], &changed, &["--out", "again"]].concat()).json();

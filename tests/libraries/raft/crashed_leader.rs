@@ -52,37 +52,25 @@ fn without_leader(seed: u64, settings: &Settings) -> f64 {
     network.now.saturating_since(crashed).as_millis_f64()
 }
 
-fn check_against_the_thesis(crashes: u64) {
+#[test]
+fn a_crashed_leader_is_replaced_as_fast_as_in_the_thesis() {
     for (min, max, published) in
         [(150, 155, 287.3), (150, 200, 146.5), (150, 300, 171.3), (50, 100, 66.7)]
     {
         let settings = plain(min, max);
-        let mut times: Vec<f64> =
-            (0..crashes).map(|seed| without_leader(seed, &settings)).collect();
+        let mut times: Vec<f64> = (0..1000).map(|seed| without_leader(seed, &settings)).collect();
         times.sort_by(f64::total_cmp);
         let median = times[times.len() / 2];
-        let p99 = times[times.len() * 99 / 100 - 1];
         println!(
             "{min}-{max} ms: median {median:.1} ms, {published} ms in the thesis; p99 {:.1} ms",
-            p99
+            times[989]
         );
-        assert!(max != 300 || p99 <= 415.0, "p99 of {} ms", p99);
+        assert!(max != 300 || times[989] <= 415.0, "p99 of {} ms", times[989]);
         assert!(
             (median / published - 1.0).abs() <= 0.08,
             "timeouts of {min} to {max} ms: {median} ms, not {published} ms"
         );
     }
-}
-
-#[test]
-fn a_crashed_leader_is_replaced_as_fast_as_in_the_thesis() {
-    check_against_the_thesis(300);
-}
-
-#[test]
-#[ignore = "long"]
-fn a_thousand_crashed_leaders_are_replaced_as_fast_as_in_the_thesis() {
-    check_against_the_thesis(1000);
 }
 
 /// Share of elections without a winner in the first term, among four servers of five that begin to

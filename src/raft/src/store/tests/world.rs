@@ -359,9 +359,10 @@ impl World {
     }
 }
 
-fn check_requests_and_locks(seeds: u64) {
+#[test]
+fn requests_take_effect_once_and_a_lock_has_one_holder_whatever_is_lost() {
     let (mut uses, mut tokens) = (0, 0);
-    for seed in 0..seeds {
+    for seed in 0..30 {
         let mut world = World::new(seed, Clocks::Log);
         world.run(3000);
         assert_eq!(world.checker.breach(), None, "seed {seed}");
@@ -373,21 +374,7 @@ fn check_requests_and_locks(seeds: u64) {
             .max()
             .unwrap_or(0);
     }
-    assert!(
-        3 * uses > 100 * seeds && 3 * tokens > 20 * seeds,
-        "the lock was used {uses} times under {tokens} tokens"
-    );
-}
-
-#[test]
-fn requests_take_effect_once_and_a_lock_has_one_holder_whatever_is_lost() {
-    check_requests_and_locks(6);
-}
-
-#[test]
-#[ignore = "long"]
-fn requests_take_effect_once_and_a_lock_has_one_holder_on_thirty_seeds() {
-    check_requests_and_locks(30);
+    assert!(uses > 1000 && tokens > 200, "the lock was used {uses} times under {tokens} tokens");
 }
 
 fn check_linearizability(seeds: u64) {

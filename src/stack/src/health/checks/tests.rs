@@ -181,11 +181,12 @@ const FAULTS: [(Fault, Cause); 5] = [
     (Fault::Leak { per_second: 0.02 }, Cause::MemoryTrend),
 ];
 
-fn check_detection(onsets: usize) {
+#[test]
+fn each_fault_is_detected_within_a_second_at_the_defaults_and_never_with_checks_off() {
     let off = CheckConfiguration { enabled: false, ..CheckConfiguration::default() };
     for (fault, cause) in FAULTS {
         let mut took = Vec::new();
-        for seed in 0..onsets as u64 {
+        for seed in 0..1_000 {
             // Onsets at every phase of the period.
             let from = at(10_000 + 7 * seed);
             let mut bench = Bench::new(seed, CheckConfiguration::default(), fault, from);
@@ -199,28 +200,13 @@ fn check_detection(onsets: usize) {
             assert_eq!(blind.alarms(), []);
         }
         took.sort_unstable_by_key(|took| took.unwrap_or(Duration::MAX));
-        let p99 = took[onsets * 99 / 100 - 1];
-        let last = took[onsets - 1];
         let shown = format!(
             "{fault:?}: median {:?}, 99th {:?}, last {:?}",
-            took[onsets / 2 - 1],
-            p99,
-            last
+            took[499], took[989], took[999]
         );
-        assert!(p99.is_some_and(|took| took <= Duration::from_secs(1)), "{shown}");
-        assert!(last.is_some_and(|took| took <= Duration::from_millis(1_400)), "{shown}");
+        assert!(took[989].is_some_and(|took| took <= Duration::from_secs(1)), "{shown}");
+        assert!(took[999].is_some_and(|took| took <= Duration::from_millis(1_400)), "{shown}");
     }
-}
-
-#[test]
-fn each_fault_is_detected_within_a_second_at_the_defaults_and_never_with_checks_off() {
-    check_detection(100);
-}
-
-#[test]
-#[ignore = "long"]
-fn each_fault_is_detected_within_a_second_at_a_thousand_onsets() {
-    check_detection(1_000);
 }
 
 #[test]

@@ -305,11 +305,11 @@ mod tests {
 
     /// The published figures lie between members in step (the slowest way) and out of step (as ours
     /// run, and without the help of probes).
-    fn check_rounds_of_gossip(one_in: u64) {
+    #[test]
+    fn gossip_to_three_reaches_all_members_in_a_few_rounds() {
         for (nodes, trials, published) in
             [(10, 2_000, 2.5), (30, 1_000, 3.7), (100, 300, 4.9), (1_000, 20, 7.0)]
         {
-            let trials = trials / one_in;
             let mean = |in_step| {
                 let found: Vec<f64> =
                     (0..trials).filter_map(|trial| rounds(nodes, in_step, trial)).collect();
@@ -328,17 +328,6 @@ mod tests {
                 "{nodes}: {fast} {slow}"
             );
         }
-    }
-
-    #[test]
-    fn gossip_to_three_reaches_all_members_in_a_few_rounds() {
-        check_rounds_of_gossip(4);
-    }
-
-    #[test]
-    #[ignore = "long"]
-    fn gossip_takes_the_published_rounds_in_thousands_of_trials() {
-        check_rounds_of_gossip(1);
     }
 
     proptest! {
