@@ -66,7 +66,7 @@ fn any_algorithm_runs_on_the_search_benchmark_and_wrong_names_are_refused() {
     let short = ["bench", "search", "gossip-v1", "--trials", "40", "--repetitions", "1"];
     let ended = bench.hms(&[&short[..], &["--algorithm", "nsga2"]].concat());
     let table = ended.ok();
-    assert!(table.contains("loss after 40 trials") && table.contains("gossip-v1"), "{table}");
+    assert!(table.contains("worst loss") && table.contains("gossip-v1"), "{table}");
     bench.hms(&["bench", "search", "gossip"]).fails(2, &["gossip-v1"]);
     bench.hms(&[&short[..], &["--algorithm", "best"]].concat()).fails(2, &["name one of guided"]);
     let without = ["--algorithm", "nsga2", "--without", "starts"];

@@ -14,14 +14,15 @@ use crate::progress::CountBar;
 use crate::version::build;
 use crate::{interrupt, output};
 
-const NOTE: &str = "A loss is the objective of the best candidate on fresh seeds, as a share of \
-    the baseline's; lower is better. A candidate that breaks a limit there counts as at least 1.";
+const NOTE: &str = "A loss is the objective of what a run recommends, on fresh seeds and as a share \
+    of the baseline's; lower is better. An answer that does harm there counts as at least 1. The \
+    trials include those of the gate and the verdict.";
 
 /// Arguments of `hms bench search`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// The problems; default: all.
-    #[arg(value_name = "PROBLEM", value_parser = PossibleValuesParser::new(PROBLEMS.iter().map(|problem| problem.name)))]
+    /// The problems; default: the newest version of each.
+    #[arg(value_name = "PROBLEM", value_parser = PossibleValuesParser::new(Problem::all().map(|problem| problem.name)))]
     problems: Vec<String>,
     /// An algorithm of `hms evolve`, or a rule by hand: rule-of-thumb, checklist, shortest-waits or
     /// halved-waits.
@@ -30,9 +31,9 @@ pub(super) struct Arguments {
     /// Leaves these parts out of the search, to measure what they gain.
     #[arg(long, value_name = "PARTS", value_delimiter = ',', value_parser = part())]
     without: Vec<Part>,
-    /// The trials of each run.
-    #[arg(long, value_name = "N", default_value_t = benchmark::TRIALS, value_parser = clap::value_parser!(u64).range(4..=1_000_000))]
-    trials: u64,
+    /// The budget of each run; default: that of `hms evolve`.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(4..=1_000_000))]
+    trials: Option<u64>,
     /// The runs on each problem, each with other search seeds.
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=1_000))]
     repetitions: u64,
@@ -43,7 +44,7 @@ pub(super) struct Arguments {
     #[arg(long, short, value_name = "N", env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
     jobs: Option<u16>,
     /// Prints one JSON object instead of the table: rows: [{ problem, method, seed, trials, loss,
-    /// value, baseline, feasible, changes }].
+    /// value, baseline, feasible, changes, harm, trials_used, advice }].
     #[arg(long)]
     json: bool,
     #[arg(from_global)]
@@ -76,10 +77,12 @@ impl Arguments {
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let method = arguments.method()?;
-    let is_named = |problem: &&Problem| {
-        arguments.problems.is_empty() || arguments.problems.iter().any(|name| name == problem.name)
+    let is_named = |problem: &&Problem| arguments.problems.iter().any(|name| name == problem.name);
+    let problems: Vec<&Problem> = if arguments.problems.is_empty() {
+        PROBLEMS.iter().collect()
+    } else {
+        Problem::all().filter(is_named).collect()
     };
-    let problems = Vec::from_iter(PROBLEMS.iter().filter(is_named));
     interrupt::listen()?;
     let runs = problems.len() as u64 * arguments.repetitions;
     let bar = CountBar::new(&method.name(), runs, arguments.quiet);
@@ -106,27 +109,23 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     output::print(&format!("{}\n\n{}", table(&rows).trim_fmt(), output::wrapped("", NOTE)))
 }
 
-/// For each problem, the mean losses over its repetitions, and their range at the end.
+/// For each problem, the mean and the worst of its repetitions.
 fn table(rows: &[Row]) -> Table {
-    let mut budgets = Vec::from_iter(rows.iter().map(|row| row.trials));
-    budgets.sort_unstable();
-    budgets.dedup();
-    let mut header = vec!["problem".to_owned()];
-    header.extend(budgets.iter().map(|trials| format!("loss after {trials} trials")));
-    header.push("range at the end".to_owned());
     let mut table = Table::new();
+    let header = ["problem", "mean loss", "worst loss", "harmful answers", "mean trials"];
     table.load_style(NOTHING).set_header(header);
-    for of_problem in rows.chunk_by(|first, second| first.problem == second.problem) {
-        let mut fields = vec![of_problem[0].problem.to_owned()];
-        let mut losses = Vec::new();
-        for trials in &budgets {
-            let runs = of_problem.iter().filter(|row| row.trials == *trials);
-            losses = runs.map(|row| row.judgement.loss).collect();
-            fields.push(format!("{:.2}", losses.iter().sum::<f64>() / losses.len() as f64));
-        }
-        losses.sort_by(f64::total_cmp);
-        fields.push(format!("{:.2} to {:.2}", losses[0], losses[losses.len() - 1]));
-        table.add_row(fields);
+
+    for runs in rows.chunk_by(|first, second| first.problem == second.problem) {
+        let losses = || runs.iter().map(|run| run.answer.judgement.loss);
+        let harmful = runs.iter().filter(|run| run.answer.harm.is_some()).count();
+        let trials: u64 = runs.iter().map(|run| run.answer.trials_used).sum();
+        table.add_row([
+            runs[0].problem.to_owned(),
+            format!("{:.2}", losses().sum::<f64>() / runs.len() as f64),
+            format!("{:.2}", losses().fold(0.0, f64::max)),
+            format!("{harmful} of {}", runs.len()),
+            (trials / runs.len() as u64).to_string(),
+        ]);
     }
     table
 }

@@ -11,7 +11,7 @@ use hms_study::runner::Runner;
 use hms_study::trials::Step;
 use serde::Serialize;
 
-use super::{Candidate, FIRST_SEED, Judgement, Part, Problem, Rule, Testbed};
+use super::{Answer, Candidate, FIRST_SEED, Part, Problem, Rule, Testbed};
 use crate::plan::conditions::Condition;
 use crate::plan::method::Stage;
 use crate::plan::request::Request;
@@ -19,9 +19,6 @@ use crate::plan::{SearchError, SearchPlan};
 use crate::rating::trials::{BASELINE, Trials};
 use crate::stages::{Run, Surroundings};
 use crate::storage::{EvolveError, open_log};
-
-/// A run is judged after these parts of its trials.
-const JUDGED_AFTER_ONE_IN: [u64; 3] = [4, 2, 1];
 
 /// What proposes the candidates.
 #[derive(Clone, Debug)]
@@ -54,8 +51,8 @@ impl Method {
 pub struct Options<'a> {
     /// The problems.
     pub problems: &'a [&'a Problem],
-    /// The trials of each run.
-    pub trials: u64,
+    /// The budget of each run; `None`: the default of `hms evolve`.
+    pub trials: Option<u64>,
     /// The runs on each problem. Their seeds begin with [`FIRST_SEED`].
     pub repetitions: u64,
     /// A log of trials, none of which is run again.
@@ -70,7 +67,7 @@ pub struct Options<'a> {
     pub count: &'a (dyn Fn() + Sync),
 }
 
-/// The best candidate of one run after some of its trials.
+/// The answer of one run.
 #[derive(Clone, Debug, Serialize)]
 pub struct Row {
     /// The name of the problem.
@@ -79,14 +76,14 @@ pub struct Row {
     pub method: String,
     /// The seed of the repetition.
     pub seed: u64,
-    /// The trials that the method could use until then.
+    /// The budget of its generations.
     pub trials: u64,
-    /// That candidate on the fresh seeds.
+    /// What it recommends.
     #[serde(flatten)]
-    pub judgement: Judgement,
+    pub answer: Answer,
 }
 
-/// Runs a method, and judges its best candidates: by problem, repetition and trials.
+/// Runs a method, and judges its answers: by problem and repetition.
 ///
 /// # Errors
 /// [`SearchError`]: the algorithm is not known, the log cannot be used, or `watch` has stopped it.
@@ -101,7 +98,7 @@ pub fn measure(method: &Method, options: &Options<'_>) -> Result<Vec<Row>, Searc
         .try_map(&runs, |(problem, seed)| run_once(method, options, &cache, problem, *seed))?;
     match cache.take_error() {
         Some(error) => Err(EvolveError::from(error).into()),
-        None => Ok(rows.concat()),
+        None => Ok(rows),
     }
 }
 
@@ -111,29 +108,25 @@ fn run_once(
     cache: &Cache,
     problem: &Problem,
     seed: u64,
-) -> Result<Vec<Row>, SearchError> {
+) -> Result<Row, SearchError> {
     let table = Table::new(cache, 1, options.watch).map_err(EvolveError::from)?;
-    let mut request = Request { trials: Some(options.trials), ..Request::default() };
+    let mut request = Request { trials: options.trials, ..Request::default() };
     if let Method::Search { algorithm, .. } = method {
         request.algorithm = Some(algorithm.clone());
     }
     let mut testbed = Testbed::new(problem, Seed(seed), &request)?;
-    let leaders = match method {
-        Method::Rule(rule) => vec![(0, apply(*rule, &testbed, &table)?)],
+
+    let answer = match method {
+        Method::Rule(rule) => testbed.judge_answer(&table, &apply(*rule, &testbed, &table)?, 0)?,
         Method::Search { without, .. } => {
             testbed.plan.method.parts.retain(|part| !without.contains(part));
-            let leaders = search(&testbed.plan, &table)?.into_iter();
-            leaders.map(|leader| (leader.trials, leader.changes)).collect()
+            testbed.search(&table)?
         }
     };
-    let mut rows = Vec::new();
-    for trials in JUDGED_AFTER_ONE_IN.map(|one_in| options.trials / one_in) {
-        let last = leaders.iter().rfind(|(used, _)| *used <= trials);
-        let judgement = testbed.judge(&table, last.map_or(BASELINE, |(_, leader)| leader))?;
-        rows.push(Row { problem: problem.name, method: method.name(), seed, trials, judgement });
-    }
     (options.count)();
-    Ok(rows)
+
+    let trials = testbed.plan.search_trials;
+    Ok(Row { problem: problem.name, method: method.name(), seed, trials, answer })
 }
 
 /// The changes of a rule, after one trial without faults has shown the response times.

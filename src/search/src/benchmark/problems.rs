@@ -16,45 +16,62 @@ pub struct Problem {
 }
 
 macro_rules! file_of {
-    ($name:literal, $ending:literal) => {
-        include_str!(concat!("../../../../experiments/benchmark/problems/", $name, $ending))
+    ($($part:literal),+) => {
+        include_str!(concat!("../../../../experiments/benchmark/problems/", $($part),+))
     };
 }
 
+/// All versions of a problem share the baseline of the first.
 macro_rules! problem {
-    ($name:literal $(, $component:literal)*) => {
+    ($name:literal, $version:literal $(, $component:literal)*) => {
         Problem {
-            name: $name,
+            name: concat!($name, "-", $version),
             genes: &[$($component),*],
-            scenario: file_of!($name, ".toml"),
-            stack: file_of!($name, ".stack.toml"),
+            scenario: file_of!($name, "-", $version, ".toml"),
+            stack: file_of!($name, "-v1.stack.toml"),
         }
     };
 }
 
-/// All problems. The search was developed on the first six; the others were written afterwards.
+/// The problems of the benchmark. The search was developed on the first six, and not on the others.
 pub static PROBLEMS: [Problem; 12] = [
-    problem!("stalls-v1"),
-    problem!("gossip-v1", "swim", "supervisor", "placement"),
-    problem!("calls-v1"),
-    problem!("mesh-small-v1"),
-    problem!("mesh-wide-v1"),
-    problem!("haproxy-v1"),
-    problem!("raft-v1", "health", "coordination", "placement", "supervisor"),
-    problem!("hangs-v1", "supervisor", "checks", "ladder"),
-    problem!("overload-v1"),
-    problem!("mesh-medium-v1"),
-    problem!("nginx-v1"),
-    problem!("envoy-v1"),
+    problem!("stalls", "v2"),
+    problem!("gossip", "v2", "swim", "supervisor", "placement"),
+    problem!("calls", "v2"),
+    problem!("mesh-small", "v1"),
+    problem!("mesh-wide", "v1"),
+    problem!("haproxy", "v1"),
+    problem!("raft", "v2", "health", "coordination", "placement", "supervisor"),
+    problem!("hangs", "v2", "supervisor", "checks", "ladder"),
+    problem!("overload", "v2"),
+    problem!("mesh-medium", "v1"),
+    problem!("nginx", "v1"),
+    problem!("envoy", "v1"),
+];
+
+/// Earlier versions, which run only if they are named. Their clusters are still starting when the
+/// measurement begins, so some fail requests without any fault.
+static SUPERSEDED: [Problem; 6] = [
+    problem!("stalls", "v1"),
+    problem!("gossip", "v1", "swim", "supervisor", "placement"),
+    problem!("calls", "v1"),
+    problem!("raft", "v1", "health", "coordination", "placement", "supervisor"),
+    problem!("hangs", "v1", "supervisor", "checks", "ladder"),
+    problem!("overload", "v1"),
 ];
 
 impl Problem {
+    /// The [`PROBLEMS`], and then their earlier versions.
+    pub fn all() -> impl Iterator<Item = &'static Problem> {
+        PROBLEMS.iter().chain(&SUPERSEDED)
+    }
+
     /// The problem with this name.
     ///
     /// # Errors
     /// A message that lists the names.
     pub fn named(name: &str) -> Result<&'static Problem, String> {
-        PROBLEMS.iter().find(|problem| problem.name == name).ok_or_else(|| {
+        Problem::all().find(|problem| problem.name == name).ok_or_else(|| {
             let names = Vec::from_iter(PROBLEMS.iter().map(|problem| problem.name));
             format!(
                 "the benchmark has no problem `{name}`\n  fix: name one of {}",

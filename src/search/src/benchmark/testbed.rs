@@ -18,10 +18,10 @@ use crate::rating::scoring::Scoring;
 use crate::rating::trials::{BASELINE, Trials};
 
 /// The seed from which the fresh seeds of all problems, methods and repetitions come.
-const JUDGE: Seed = Seed(20_270_101);
+pub(super) const JUDGE: Seed = Seed(20_270_101);
 /// The fresh seeds of the scenario without and with episodes, and those of each other condition.
 const FRESH_SEEDS: usize = 40;
-const FRESH_EPISODES: usize = 60;
+const FRESH_EPISODES: usize = 150;
 const FRESH_OTHERS: usize = 4;
 
 /// For each changed gene, by its position in [`Testbed::genes`], the position of its value.
@@ -135,11 +135,20 @@ impl Testbed {
     /// # Errors
     /// [`Stopped`].
     pub fn judge(&self, table: &Table<'_>, candidate: &Candidate) -> Result<Judgement, Stopped> {
+        Ok(self.on_fresh_seeds(table, candidate)?.0)
+    }
+
+    /// The judgement of a candidate, and its gain whether or not it keeps the limits.
+    pub(super) fn on_fresh_seeds(
+        &self,
+        table: &Table<'_>,
+        candidate: &Candidate,
+    ) -> Result<(Judgement, f64), Stopped> {
         let plan = &self.plan;
         let has_episodes = plan.inputs().scenario().episodes.is_some();
         let seeds =
             plan.seeds.fresh(JUDGE, if has_episodes { FRESH_EPISODES } else { FRESH_SEEDS });
-        judge(plan, table, candidate, &seeds)
+        judge_with_gain(plan, table, candidate, &seeds)
     }
 }
 
@@ -150,6 +159,15 @@ pub(crate) fn judge(
     candidate: &Candidate,
     seeds: &[Seed],
 ) -> Result<Judgement, Stopped> {
+    Ok(judge_with_gain(plan, table, candidate, seeds)?.0)
+}
+
+fn judge_with_gain(
+    plan: &SearchPlan,
+    table: &Table<'_>,
+    candidate: &Candidate,
+    seeds: &[Seed],
+) -> Result<(Judgement, f64), Stopped> {
     let mut trials = Trials::new(plan, table);
     trials.enter(0)?;
     let scoring = scoring_on(&mut trials, seeds)?;
@@ -157,13 +175,14 @@ pub(crate) fn judge(
     let rated = rate(&mut trials, &scoring, std::slice::from_ref(candidate), sample)?.remove(0);
     let own = trials.mean(candidate, (Condition::Scenario, seeds));
     let loss = 1.0 - rated.gain;
-    Ok(Judgement {
+    let judgement = Judgement {
         loss: if rated.is_feasible() { loss } else { loss.max(1.0) },
         value: own.map_or(f64::INFINITY, |figures| figures.loss(0)),
         baseline: scoring.unit.loss(0),
         feasible: rated.is_feasible(),
         changes: candidate.len(),
-    })
+    };
+    Ok((judgement, rated.gain))
 }
 
 /// The scoring whose unit is the baseline's loss on these seeds.

@@ -45,7 +45,7 @@ use crate::plan::method::Stage;
 use crate::plan::pace::{Estimate, Pace};
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::Rated;
-use crate::rating::trials::Trials;
+use crate::rating::trials::{BASELINE, Trials};
 
 /// With a time limit, the search leaves this many times the expected time of choice and verdict.
 const TIME_RESERVE: f64 = 1.5;
@@ -199,6 +199,12 @@ impl<'a> Run<'a> {
     /// The changes of the winner, once there is one.
     pub(crate) fn winner(&self) -> &Changes {
         &self.finalists[0].changes
+    }
+
+    /// What the verdict recommends: the winner if its gain is confirmed, or else the baseline.
+    pub(crate) fn recommended(&self) -> &Changes {
+        let confirmation = self.confirmation.as_ref().expect("the verdict comes first");
+        if confirmation.finding.is_confirmed() { self.winner() } else { BASELINE }
     }
 
     /// Takes over the result of a choice.

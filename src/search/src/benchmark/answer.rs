@@ -1,0 +1,83 @@
+//! Judges the answer of a whole search: its gain on fresh seeds, and whether it does harm.
+
+use hms_study::outcomes::{Setback, Severity, Table};
+use serde::Serialize;
+
+use super::testbed::JUDGE;
+use super::{Candidate, Judgement, Testbed};
+use crate::plan::change::stored_changes;
+use crate::plan::method::Stage;
+use crate::plan::tolerance::Tolerance;
+use crate::plan::{SearchError, SearchPlan};
+use crate::rating::rate;
+use crate::rating::trials::Trials;
+use crate::stages::{Run, Surroundings};
+
+/// What a method recommends in the end; the baseline if it confirms nothing.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct Answer {
+    /// It on the fresh seeds. The loss is at least 1 if it does harm.
+    #[serde(flatten)]
+    pub judgement: Judgement,
+    /// The first harm that the gate finds with seeds that no method has used, in words.
+    pub harm: Option<String>,
+    /// The trials until the verdict, with those of the gate.
+    pub trials_used: u64,
+    /// Its changes in words.
+    pub advice: String,
+}
+
+impl Testbed {
+    /// Runs the default search up to its verdict, and judges what it recommends.
+    pub(super) fn search(&self, table: &Table<'_>) -> Result<Answer, SearchError> {
+        let plan = &self.plan;
+        let mut run = Run::begin(Trials::new(plan, table), 0, Surroundings::quiet(&|_| Ok(())))?;
+        let verdict = plan.stages.iter().position(|stage| *stage == Stage::Confirm);
+        run.perform(&plan.stages[..=verdict.expect("every search has a verdict")])?;
+        self.judge_answer(table, run.recommended(), run.trials.count())
+    }
+
+    pub(super) fn judge_answer(
+        &self,
+        table: &Table<'_>,
+        changes: &Candidate,
+        trials_used: u64,
+    ) -> Result<Answer, SearchError> {
+        let harm = self.find_harm(table, changes)?;
+        let (mut judgement, gain) = self.on_fresh_seeds(table, changes)?;
+        judgement.loss = 1.0 - if harm.is_some() { gain.min(0.0) } else { gain };
+
+        let texts: Vec<String> =
+            stored_changes(&self.plan, changes).into_iter().map(|change| change.text).collect();
+        Ok(Answer { judgement, harm, trials_used, advice: texts.join("; ") })
+    }
+
+    /// Checks an answer as `hms evolve --point` does, with the seeds of the judge.
+    fn find_harm(
+        &self,
+        table: &Table<'_>,
+        changes: &Candidate,
+    ) -> Result<Option<String>, SearchError> {
+        if changes.is_empty() {
+            return Ok(None);
+        }
+        let mut request = self.plan.request.clone();
+        request.trials = None;
+        let inputs = self.plan.inputs().with_seed(JUDGE);
+        let plan = &SearchPlan::new(&inputs, &self.plan.baseline, &request)?;
+
+        let mut run = Run::begin(Trials::new(plan, table), 0, Surroundings::quiet(&|_| Ok(())))?;
+        let sample = plan.seeds.validation_sample();
+        run.finalists =
+            rate(&mut run.trials, &run.search.scoring, std::slice::from_ref(changes), sample)?;
+        run.guard.tolerance = Tolerance::Picked;
+        run.perform(&[Stage::Guard, Stage::Confirm])?;
+
+        let under_stress = run.guard.stress.iter().flat_map(|stress| &stress.cases);
+        let under_stress = under_stress.filter_map(|finding| finding.setback.as_ref());
+        let mut setbacks = run.guard.setbacks.iter().chain(under_stress);
+        let is_harm =
+            |setback: &&Setback| setback.severity == Severity::Harm && setback.is_significant;
+        Ok(setbacks.find(is_harm).map(Setback::text))
+    }
+}
