@@ -34,7 +34,7 @@ impl Testbed {
         let mut run = Run::begin(Trials::new(plan, table), 0, Surroundings::quiet(&|_| Ok(())))?;
         let verdict = plan.stages.iter().position(|stage| *stage == Stage::Confirm);
         run.perform(&plan.stages[..=verdict.expect("every search has a verdict")])?;
-        self.judge_answer(table, run.recommended(), run.trials.count())
+        self.judge_answer(table, run.recommended(), table.trials_read())
     }
 
     pub(super) fn judge_answer(

@@ -35,6 +35,8 @@ pub struct Table<'a> {
     cores: Cores,
     /// Ids of the spare trials that nobody has read yet. They count as progress then.
     unread: Mutex<BTreeSet<String>>,
+    /// Ids of all trials that were read.
+    read: Mutex<BTreeSet<String>>,
     /// The CPU seconds of the trials that could run at the same time, batch by batch.
     batches: Mutex<Vec<(Size, Vec<f64>)>>,
 }
@@ -63,6 +65,7 @@ impl<'a> Table<'a> {
             workers: None,
             workers_error: OnceLock::new(),
             unread: Mutex::default(),
+            read: Mutex::default(),
             batches: Mutex::default(),
         })
     }
@@ -76,6 +79,11 @@ impl<'a> Table<'a> {
     /// Why the workers could not run a trial, if that is the cause of a [`Stopped`].
     pub fn workers_error(&self) -> Option<&str> {
         self.workers_error.get().map(String::as_str)
+    }
+
+    /// The trials that were read so far, whether they ran or the cache had them. None counts twice.
+    pub fn trials_read(&self) -> u64 {
+        lock(&self.read).len() as u64
     }
 
     /// Its threads.
@@ -153,6 +161,7 @@ impl<'a> Table<'a> {
         if lock(&self.unread).remove(&id) {
             (self.watch)(Step::Ended);
         }
+        lock(&self.read).insert(id);
         Ok(measured.map(|values| Reading::new(values, inputs.scenario())))
     }
 
