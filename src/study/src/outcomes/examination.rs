@@ -3,7 +3,8 @@
 //!
 //! **Contract.** A test uses none of the cases that raised the suspicion, and its level is divided
 //! among all tests and looks (Bonferroni). So a change that makes nothing worse is flagged in at
-//! most 5 % of the examinations, however many sites there are.
+//! most 5 % of the examinations, however many sites there are. Only harm that needs no test
+//! comes on top: a new collapse, or a first duplicate write.
 
 use std::collections::BTreeSet;
 
@@ -121,7 +122,8 @@ impl<'g, 'a> Examination<'g, 'a> {
         (2 * screened, 2 * whole)
     }
 
-    /// The suspicions that are significant, or else those that are still open.
+    /// The suspicions that are significant, or else those that are still open. Open ones of harm are
+    /// always among them.
     ///
     /// # Errors
     /// [`GridError`].
@@ -156,9 +158,51 @@ impl<'g, 'a> Examination<'g, 'a> {
                 Test::Small => {}
             }
         }
+
+        let (proven, suspected): (Vec<_>, Vec<_>) = self
+            .harm_below_threshold()
+            .into_iter()
+            .partition(|(_, test)| *test == Test::Significant);
+        for (suspicion, _) in proven {
+            if worse.iter().all(|known| known.figure != suspicion.figure) {
+                worse.push(suspicion);
+            }
+        }
+
         worse.sort();
         let worse = Vec::from_iter(worse.into_iter().map(|found| (found, Test::Significant)));
-        Ok(if worse.is_empty() { open } else { worse })
+        let mut all = if worse.is_empty() { open } else { worse };
+        for (suspicion, test) in suspected {
+            if all.iter().all(|(known, _)| known.figure != suspicion.figure) {
+                all.push((suspicion, test));
+            }
+        }
+        Ok(all)
+    }
+
+    /// The collapses and duplicate writes that are harm, at any site that has run at full size. A
+    /// single one can be below the threshold for *worse*, and only few suspicions are tested.
+    fn harm_below_threshold(&self) -> Vec<(Suspicion, Test)> {
+        let mut found = Vec::new();
+        for site in
+            self.sites().into_iter().filter(|site| self.grid.sites[*site].size == Size::Whole)
+        {
+            for figure in [Figure::Collapse, Figure::DuplicateWrites] {
+                let (suspicion, _) = self.weigh(self.sides, site, figure);
+                let rise = self.rise(self.sides, suspicion);
+                if rise.size(Severity::Harm) < 1.0 || Some(figure) == self.accepted {
+                    continue;
+                }
+
+                let p = self.grid.paired(self.sides, site).p(&rise);
+                if rise.needs_no_test() || p <= LEVEL / (TESTS * LOOKS.len()) as f64 {
+                    found.push((suspicion, Test::Significant));
+                } else if rise.size(Severity::Worse) >= 1.0 {
+                    found.push((suspicion, Test::Inconclusive));
+                }
+            }
+        }
+        found
     }
 
     /// The mean change of a figure so far.
@@ -302,26 +346,7 @@ impl<'g, 'a> Examination<'g, 'a> {
     /// [`GridError`].
     pub fn findings(&mut self) -> Result<Vec<Judged>, GridError> {
         let mut findings = Vec::new();
-        let mut all = self.run()?;
-        // `run` tests few suspicions, and a single collapse can be below its threshold. So look
-        // for collapses and duplicate writes at every site that has run at full size.
-        for site in
-            self.sites().into_iter().filter(|site| self.grid.sites[*site].size == Size::Whole)
-        {
-            for (figure, severity) in
-                [(Figure::Collapse, Severity::Harm), (Figure::DuplicateWrites, Severity::Worse)]
-            {
-                let (suspicion, _) = self.weigh(self.sides, site, figure);
-                let rise = self.rise(self.sides, suspicion);
-                let is_known = all.iter().any(|(known, _)| *known == suspicion);
-                if rise.size(severity) >= 1.0 && !is_known && Some(figure) != self.accepted {
-                    let test =
-                        if rise.needs_no_test() { Test::Significant } else { Test::Inconclusive };
-                    all.push((suspicion, test));
-                }
-            }
-        }
-        for (suspicion, test) in all {
+        for (suspicion, test) in self.run()? {
             findings.push(Judged {
                 cases: self.grid.cases(self.sides[0], suspicion.site)?,
                 paired: self.grid.paired(self.sides, suspicion.site),
