@@ -32,6 +32,7 @@ pub use row::field::{Encoding, Field, Part};
 pub use row::values::Values;
 pub use row::{Level, Setting};
 pub use symptom::{Healing, Symptom};
+pub use table::remedies::remedy_of;
 pub use unit::{Unit, value_text};
 
 pub(crate) const ON: Value = Value::Switch(true);

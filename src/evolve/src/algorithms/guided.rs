@@ -1,5 +1,7 @@
 //! A (μ + λ) strategy on lists of changes, for costly evaluations. A [`Guide`] that knows the
 //! problem proposes the mutations, and crossover adds changes that have helped another candidate.
+//!
+//! It stays for the programs that use it. New ones should prefer [`mixing`](super::mixing).
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

@@ -22,6 +22,7 @@ pub mod guided;
 mod islands;
 #[cfg(test)]
 mod lineage;
+pub mod mixing;
 mod outstanding;
 mod portfolio;
 mod real;
@@ -40,6 +41,7 @@ pub use dynamic::{ChangeDetector, Dynamic, Response};
 pub use evolution::{Evolution, Pacing, Settings};
 pub use guided::{Guide, Guided};
 pub use islands::{Archipelago, Migration, Topology};
+pub use mixing::{OptimalMixing, Remedies};
 pub use portfolio::Portfolio;
 pub use real::RealAlgorithm;
 pub use sampling::{LatinHypercube, RandomSearch, Sobol};

@@ -17,6 +17,7 @@ mod coordination;
 mod detection;
 mod limits;
 mod recovery;
+pub(crate) mod remedies;
 mod retries;
 mod workloads;
 
