@@ -9,7 +9,7 @@
 //! | `goals`, `alterations` | objectives, constraints and figures; variants of a scenario |
 //! | `campaign`, `genes` | read a campaign's file; the settings that a search may change |
 //! | `plan` | decides once which cases, sizes, methods and stages a search has |
-//! | `rating` | runs candidates in the table of outcomes, and ranks them by objectives, prices and limits |
+//! | `rating` | runs candidates in the table of outcomes, and ranks them by objectives, prices, limits and hazards |
 //! | `stages` | evolve, choose, guard, confirm, explain; for campaigns also the presets and the analysis |
 //! | `result` | the files of a result, and their readers |
 //! | `run`, `pick`, `storage` | a plan in its folder: lock, log of trials, progress |
@@ -24,7 +24,9 @@
 //! | baseline | the settings from which the search starts |
 //! | gene | one setting in one place, with the values that it may take |
 //! | candidate | a short list of changes to the baseline, each a gene and a value |
-//! | leader, winner | the best candidate on the search seeds; the one chosen on the validation seeds |
+//! | remedy | the changes of the settings that only work together; the unit of crossover, price and repair |
+//! | leader, winner | the best candidate on the search seeds; the one that is chosen in the end |
+//! | hazard | a few cases in which the gate has rejected a candidate, and which all later ones must pass |
 //! | case | all that one seed draws of a scenario: its episode and its assumed values |
 //! | family | a scenario whose seeds draw episodes or assumed values |
 //! | variant | the scenario in one of the four [`Condition`]s, or under the faults of an attack |

@@ -76,7 +76,8 @@ pub fn pick(pick: &Pick, options: &SearchOptions<'_>) -> Result<SearchResult, Se
         let changes = find(&other.changes)?;
         match &other.setback {
             Some(setback) => {
-                second_answers.push(Rejected { changes, setbacks: vec![setback.clone()] })
+                let setbacks = vec![setback.clone()];
+                second_answers.push(Rejected { changes, guilty: Changes::new(), setbacks });
             }
             None => front.push(changes),
         }

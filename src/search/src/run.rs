@@ -14,8 +14,9 @@ use crate::plan::seeds::Sample;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::objective::refuse_if_nothing_fails;
 use crate::rating::trials::{BASELINE, Trials};
-use crate::result::{files, tables};
+use crate::result::{files, inheritance, tables};
 use crate::stages::answer::SearchResult;
+use crate::stages::evolve::with_parts;
 use crate::stages::{Phase, Run, SearchProgress, Surroundings};
 use crate::storage::{EvolveError, Folder, Opening, TRIAL_LOG};
 
@@ -61,14 +62,17 @@ pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResu
         check_workers(&table).and(refusal)?;
     }
     let campaign = plan.campaign().map(|campaign| campaign.text.as_str());
+    inheritance::take_over(options.out, plan, options.opening).map_err(EvolveError::from)?;
     let folder = Folder::take(&plan.identity(), campaign, options.out, options.opening)?;
     files::begin(&folder.path, plan).map_err(EvolveError::from)?;
+    let inherited = inheritance::inherited(&folder.path, plan, options.opening)?;
     let SearchOptions { time, watch, .. } = *options;
     let is_late =
         || plan.method.stops_at_time_limit && time.is_some_and(|time| began.elapsed() >= time);
     let options = SearchOptions { watch: &|step| watch(step) && !is_late(), ..*options };
     let result = run_in(&folder, plan, &options, |trials, surroundings| {
         let mut run = Run::begin(trials, 0, Surroundings { began, pace, ..surroundings })?;
+        run.search.queue(inherited.iter().flat_map(with_parts));
         run.perform(&plan.stages)?;
         Ok(run)
     });

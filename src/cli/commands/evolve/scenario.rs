@@ -15,8 +15,7 @@ use hms_machine::sort::SharedSort;
 use hms_search::folder::StoredResult;
 use hms_search::{BEST, REPORT, Workers};
 use hms_search::{
-    CANDIDATE, Change, Gene, Pick, Request, Row, SearchError, SearchPlan, SearchResult,
-    WORST_FAULTS,
+    CANDIDATE, Change, Gene, Pick, Request, SearchError, SearchPlan, SearchResult, WORST_FAULTS,
 };
 use hms_trial::Detail;
 use serde_json::json;
@@ -211,7 +210,7 @@ pub(super) fn table(rows: &[Vec<String>]) -> String {
     text
 }
 
-/// The result for the terminal: warnings, headline, changes, figures.
+/// The result on one screen: the gain, the changes and their price. The report has the rest.
 pub(super) fn summary(answer: &SearchResult) -> String {
     let mut text = String::from("\n");
     for warning in answer.warnings() {
@@ -228,24 +227,41 @@ pub(super) fn summary(answer: &SearchResult) -> String {
         return text + &further_advice(answer) + &output::notes(&answer.notes());
     }
     text += &list_of_changes(answer);
-    text += &further_advice(answer);
-    let header = ["", "your settings", "optimized"].map(str::to_owned);
-    let rows: Vec<Row> = [vec![header], answer.figures(), answer.other_conditions()].concat();
-    let _ = write!(text, "\n{}", table(&Vec::from_iter(rows.into_iter().map(Vec::from))));
+    if answer.is_confirmed() {
+        text += &list_of_prices(answer);
+    }
+    for (heading, sentences) in answer.offers() {
+        let _ = writeln!(text, "\n{heading}:");
+        sentences.iter().for_each(|sentence| text += &output::wrapped("-", sentence));
+    }
+
     let front = answer.front_table();
     if !front.is_empty() {
         let _ = write!(text, "\nPareto front, on validation seeds:\n{}", table(&front));
     }
-    if let Some(stress) = &answer.stress {
-        text += &format!("\n{}", output::wrapped("", &stress.sentence()));
-        for faults in &stress.cases {
-            text += &output::wrapped(" ", &faults.sentence());
-        }
-    }
-    text + &output::notes(&answer.notes())
+    text
 }
 
-/// Each change with its share of the gain, its form in the real system, and its evidence.
+/// The faults under which the changes are worse.
+fn list_of_prices(answer: &SearchResult) -> String {
+    const SHOWN: usize = 3;
+    let prices = answer.prices();
+    if prices.is_empty() {
+        let other = if answer.warnings().is_empty() { "" } else { " other" };
+        return format!("\nPrice: no{other} fault that was tried is noticeably worse.\n");
+    }
+
+    let mut text = "\nPrice:\n".to_owned();
+    for sentence in prices.iter().take(SHOWN) {
+        text += &output::wrapped("-", sentence);
+    }
+    if prices.len() > SHOWN {
+        let _ = writeln!(text, "  … and {} more in the report", prices.len() - SHOWN);
+    }
+    text
+}
+
+/// Each change with its share of the gain, and its form in the real system.
 fn list_of_changes(answer: &SearchResult) -> String {
     let heading = match (answer.is_confirmed(), answer.changes.len()) {
         (true, 1) => "Make this change (share of the gain):".to_owned(),
@@ -262,9 +278,6 @@ fn list_of_changes(answer: &SearchResult) -> String {
         let _ = writeln!(text, "  {:>width$}{}", share(change), change.sentence());
         if let Some(native) = change.native() {
             let _ = writeln!(text, "  {:width$}{}", "", paint(Style::Dim, &native));
-        }
-        for sentence in &change.evidence {
-            text += &output::wrapped(&" ".repeat(width + 1), sentence);
         }
     }
     text

@@ -28,16 +28,34 @@ pub struct Answer {
 }
 
 impl Testbed {
-    /// Runs the default search up to its verdict, and judges what it recommends.
+    /// Runs a search up to its verdict, and judges what it recommends.
     pub(super) fn search(&self, table: &Table<'_>) -> Result<Answer, SearchError> {
         let plan = &self.plan;
         let mut run = Run::begin(Trials::new(plan, table), 0, Surroundings::quiet(&|_| Ok(())))?;
-        let verdict = plan.stages.iter().position(|stage| *stage == Stage::Confirm);
-        run.perform(&plan.stages[..=verdict.expect("every search has a verdict")])?;
+        run.perform(&[Stage::Evolve, Stage::Choose, Stage::Guard, Stage::Confirm])?;
         self.judge_answer(table, run.recommended(), table.trials_read())
     }
 
-    pub(super) fn judge_answer(
+    /// Treats the best candidate of another method as `hms evolve` treats its own: it is pruned,
+    /// repaired until it passes the gate, and confirmed. Then judges what is recommended. The
+    /// `table` has to be new, since its trials count.
+    ///
+    /// # Errors
+    /// [`SearchError`], if it was stopped.
+    pub fn answer(&self, table: &Table<'_>, best: &Candidate) -> Result<Answer, SearchError> {
+        let plan = &self.plan;
+        let mut run = Run::begin(Trials::new(plan, table), 0, Surroundings::quiet(&|_| Ok(())))?;
+        run.search.adopt_whole(&mut run.trials, best)?;
+
+        run.perform(&[Stage::Choose, Stage::Guard, Stage::Confirm])?;
+
+        // The method has run the search seeds with its best candidate and the baseline already.
+        let shared = self.trials().min(2 * plan.seeds.members);
+        let used = table.trials_read() + (self.trials() - shared) as u64;
+        self.judge_answer(table, run.recommended(), used)
+    }
+
+    fn judge_answer(
         &self,
         table: &Table<'_>,
         changes: &Candidate,
@@ -64,7 +82,9 @@ impl Testbed {
         let mut request = self.plan.request.clone();
         request.trials = None;
         let inputs = self.plan.inputs().with_seed(JUDGE);
-        let plan = &SearchPlan::new(&inputs, &self.plan.baseline, &request)?;
+        let mut plan = SearchPlan::new(&inputs, &self.plan.baseline, &request)?;
+        plan.seeds.gate = JUDGE;
+        let plan = &plan;
 
         let mut run = Run::begin(Trials::new(plan, table), 0, Surroundings::quiet(&|_| Ok(())))?;
         let sample = plan.seeds.validation_sample();
@@ -75,7 +95,8 @@ impl Testbed {
 
         let under_stress = run.guard.stress.iter().flat_map(|stress| &stress.cases);
         let under_stress = under_stress.filter_map(|finding| finding.setback.as_ref());
-        let mut setbacks = run.guard.setbacks.iter().chain(under_stress);
+        let mut setbacks =
+            run.guard.setbacks.iter().chain(under_stress).chain(&run.guard.objections);
         let is_harm =
             |setback: &&Setback| setback.severity == Severity::Harm && setback.is_significant;
         Ok(setbacks.find(is_harm).map(Setback::text))

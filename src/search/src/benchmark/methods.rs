@@ -117,7 +117,7 @@ fn run_once(
     let mut testbed = Testbed::new(problem, Seed(seed), &request)?;
 
     let answer = match method {
-        Method::Rule(rule) => testbed.judge_answer(&table, &apply(*rule, &testbed, &table)?, 0)?,
+        Method::Rule(rule) => testbed.answer(&table, &apply(*rule, &testbed, &table)?)?,
         Method::Search { without, .. } => {
             testbed.plan.method.parts.retain(|part| !without.contains(part));
             testbed.search(&table)?

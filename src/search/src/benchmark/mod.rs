@@ -20,7 +20,5 @@ pub use testbed::{Candidate, Judgement, Measurement, Testbed};
 pub use crate::genes::rules::Rule;
 pub use crate::plan::method::Part;
 
-/// The budget of a [`Testbed`] in Python, unless another is named.
-pub const TRIALS: u64 = 400;
 /// The seed of the first repetition.
 pub const FIRST_SEED: u64 = 1_001;

@@ -80,6 +80,11 @@ impl Testbed {
         self.plan.genes()
     }
 
+    /// The trials that a method may take before its answer meets the gate.
+    pub fn budget(&self) -> u64 {
+        self.plan.search_trials
+    }
+
     /// The number of the search seeds.
     pub fn cases(&self) -> usize {
         self.plan.seeds.search_max

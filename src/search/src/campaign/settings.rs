@@ -16,7 +16,10 @@ pub(crate) const SEARCH_SEEDS: usize = 10;
 pub(crate) const SEARCH_SEEDS_MAX: usize = 30;
 /// New candidates of a generation.
 pub(crate) const OFFSPRING: usize = 16;
-/// The most seeds on which candidates meet the faults of a known weakness.
+/// The trials of a search for each seed that a new candidate runs at first, and the most episodes.
+const TRIALS_PER_FIRST_SEED: u64 = 300;
+const FIRST_EPISODES_MAX: u64 = 5;
+/// The seeds on which the stress test looks at a suspicious fault.
 pub(crate) const FAULT_SEEDS: usize = 3;
 /// Seeds of the scenario on which the winner is chosen.
 pub(crate) const VALIDATION_SEEDS: usize = 12;
@@ -67,7 +70,11 @@ impl Settings {
         master_seed: Seed,
         algorithm: AlgorithmName,
         trials: u64,
+        has_episodes: bool,
     ) -> Settings {
+        // A remedy acts in few kinds of episode, so it needs more of them to show what it can do.
+        let first = (trials / TRIALS_PER_FIRST_SEED).max(1);
+        let first = if has_episodes { first.clamp(2, FIRST_EPISODES_MAX) } else { first.min(2) };
         Settings {
             algorithm,
             population: OFFSPRING,
@@ -78,7 +85,7 @@ impl Settings {
             window: OFFSPRING,
             islands: None,
             master_seed,
-            seeds: (1, SEARCH_SEEDS_MAX as u64),
+            seeds: (first, SEARCH_SEEDS_MAX as u64),
             stopping_rule: StoppingRule::Halving,
             validation: VALIDATION_SEEDS as u64,
             held_out: HELD_OUT_SEEDS as u64,

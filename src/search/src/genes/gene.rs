@@ -40,6 +40,11 @@ pub struct Gene {
 }
 
 impl Gene {
+    /// The name of the remedy to which its setting belongs.
+    pub(crate) fn remedy(&self) -> &'static str {
+        hms_settings::remedy_of(self.setting.name).0
+    }
+
     /// The services to which it narrows a scope of all calls.
     pub(crate) fn only_callees(&self) -> BTreeSet<&str> {
         let is_narrowed = self.scope == Some(Scope::ALL_CALLS);

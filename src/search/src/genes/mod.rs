@@ -14,6 +14,7 @@
 pub(crate) mod assignments;
 pub(crate) mod attempts;
 mod conflicts;
+pub(crate) mod dial;
 mod gene;
 mod groups;
 pub(crate) mod rules;

@@ -19,19 +19,16 @@ use hms_trial::settings::{self, Scope};
 
 use super::assignments::Assignment;
 use super::attempts::KnownAttempts;
+use super::dial::Dial;
 pub use super::gene::Gene;
 use super::workloads::Workload;
 use super::{assignments, attempts, groups, traced};
 
 /// The most services that the place of a change names. Its stack file has them all.
 pub(crate) const CALLEES_NAMED: usize = 4;
-/// In a family of systems, the [`Space::size`] of a change, and of each route that it touches. So a
-/// change of ten routes counts as one.
-const SIZE_OF_CHANGE: f64 = 0.6;
-const SIZE_OF_ROUTE: f64 = 0.04;
-/// With more services than this, the routes count as a share of that many. Such a system is
-/// configured from templates.
-const SERVICES_MAX: f64 = 20.0;
+/// The [`Space::size`] of each change, and of one that touches all services. A remedy counts as 1.
+const SIZE_OF_CHANGE: f64 = 0.1;
+const SIZE_OF_REACH: f64 = 0.2;
 
 /// The changes of a candidate: for each changed gene, the position of its value in
 /// [`Gene::values`].
@@ -540,12 +537,6 @@ impl Space {
         present == Some(value)
     }
 
-    /// The share of the calls to its services that a gene covers; 1 for a setting of a service.
-    pub(crate) fn coverage(&self, gene: &Gene) -> f64 {
-        let all = self.calls.iter().filter(|call| gene.services.contains(&call.to)).count();
-        if gene.calls.is_empty() { 1.0 } else { gene.calls.len() as f64 / all as f64 }
-    }
-
     /// Whether two candidates give every call and service the same settings, as when a change of
     /// one call repeats that of all calls. Their trials are then the same.
     pub(crate) fn are_equivalent(&self, one: &Changes, other: &Changes) -> bool {
@@ -565,6 +556,27 @@ impl Space {
         one.keys().chain(other.keys()).filter(differs).all(|gene| has_no_effect(&self.genes[*gene]))
     }
 
+    /// The valid changes by which the baseline gets the values of another stack, as far as the genes
+    /// offer them.
+    pub(crate) fn changes_towards(&self, stack: &Configuration) -> Changes {
+        let value_of_gene = |gene: &Gene| {
+            let on_calls =
+                gene.calls.iter().map(|at| self.value_on(stack, &self.calls[*at], gene.setting));
+            let values: Vec<Option<Value>> = match &gene.scope {
+                None => vec![value_of(stack, gene.setting.name)],
+                Some(_) if !gene.calls.is_empty() => on_calls.collect(),
+                Some(_) => {
+                    gene.parts.iter().map(|part| self.value_in(stack, part, gene.setting)).collect()
+                }
+            };
+            let common = values[0].filter(|_| values.iter().all(|value| *value == values[0]))?;
+            gene.position_of(common)
+        };
+        self.valid_part(
+            &Dial::all(self).iter().flat_map(|dial| dial.cover(value_of_gene)).collect(),
+        )
+    }
+
     /// The baseline with these changes.
     pub(crate) fn apply(&self, changes: &Changes) -> Configuration {
         assignments::apply(&self.baseline, self.overrides(changes))
@@ -582,16 +594,23 @@ impl Space {
             .collect()
     }
 
-    /// How much there is to review and roll out, in changes.
+    /// The number of a candidate's remedies.
+    pub(crate) fn remedies(&self, changes: &Changes) -> usize {
+        changes.keys().map(|gene| self.genes[*gene].remedy()).collect::<BTreeSet<_>>().len()
+    }
+
+    /// How much there is to review and roll out, in remedies.
     pub(crate) fn size(&self, changes: &Changes) -> f64 {
-        if !self.scenario.is_family() {
-            return changes.len() as f64;
+        let genes = || changes.keys().map(|position| &self.genes[*position]);
+        let size = self.remedies(changes) as f64 + SIZE_OF_CHANGE * changes.len() as f64;
+
+        // Episodes strike every service, though a sample of them may spare some. So a change earns
+        // nothing by leaving those out.
+        if self.scenario.episodes.is_some() {
+            return size;
         }
-        let routes = |gene: &Gene| {
-            if gene.scope.is_some() { gene.parts.len().max(gene.services.len()) } else { 1 }
-        };
-        let each = SIZE_OF_ROUTE * (SERVICES_MAX / self.scenario.services.len() as f64).min(1.0);
-        changes.keys().map(|at| SIZE_OF_CHANGE + each * routes(&self.genes[*at]) as f64).sum()
+        let touched: usize = genes().map(|gene| gene.services.len()).sum();
+        size + SIZE_OF_REACH * touched as f64 / self.scenario.services.len() as f64
     }
 
     /// Whether a stack file with these changes would be accepted, and is safe for writes. Two changes
@@ -609,12 +628,18 @@ impl Space {
 
     /// These changes if they are valid together. Otherwise each is kept that fits those before it.
     pub(crate) fn valid_part(&self, changes: &Changes) -> Changes {
+        self.valid_part_beside(changes, &Changes::new())
+    }
+
+    /// The same, but those that a valid `parent` has too come first.
+    pub(crate) fn valid_part_beside(&self, changes: &Changes, parent: &Changes) -> Changes {
         if self.is_valid(changes) {
             return changes.clone();
         }
 
-        let mut kept = Changes::new();
-        for (&gene, &value) in changes {
+        let (mut kept, new): (Changes, Changes) =
+            changes.iter().partition(|(gene, value)| parent.get(gene) == Some(value));
+        for (gene, value) in new {
             kept.insert(gene, value);
             if !self.is_valid(&kept) {
                 kept.remove(&gene);
@@ -632,38 +657,6 @@ impl Space {
                 &self.baseline,
                 self.overrides(changes),
             )
-    }
-
-    /// For each change, the candidate that makes it in as many places as can take its value.
-    pub(crate) fn widened(&self, changes: &Changes) -> Vec<Changes> {
-        let widen = |(narrow, value): (&Gene, Value)| {
-            let wider = self.genes.iter().enumerate().filter(|(_, wide)| wide.covers(narrow));
-            let able = wider.filter_map(|(at, wide)| {
-                Some((at, wide.values.iter().position(|offered| *offered == value)?))
-            });
-            let (at, value) = able.max_by_key(|(at, _)| self.genes[*at].extent().len())?;
-            let mut child = changes.clone();
-            child.retain(|other, _| !self.genes[at].covers(&self.genes[*other]));
-            child.insert(at, value);
-            Some(child)
-        };
-        self.listed(changes).into_iter().filter_map(widen).collect()
-    }
-
-    /// The candidate with one change in a part of its places, the largest parts first.
-    pub(crate) fn narrowed(&self, changes: &Changes, gene: usize) -> Vec<Changes> {
-        let wide = &self.genes[gene];
-        let value = wide.values[changes[&gene]];
-        let mut parts =
-            Vec::from_iter(self.genes.iter().enumerate().filter(|(_, part)| wide.covers(part)));
-        parts.shared_sort_by_key(|(_, part)| Reverse(part.extent().len()));
-        let child = |(at, part): (usize, &Gene)| {
-            let mut child = changes.clone();
-            child.remove(&gene);
-            child.insert(at, part.values.iter().position(|offered| *offered == value)?);
-            Some(child)
-        };
-        parts.into_iter().filter_map(child).collect()
     }
 
     fn is_safe(&self, stack: &Configuration, scope: &Scope) -> bool {

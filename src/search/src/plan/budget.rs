@@ -30,19 +30,25 @@ const REVIEW_TRIALS: usize = 150;
 const REVIEW_TRIALS_PER_SERVICE: usize = 35;
 
 impl SearchPlan {
-    /// The trials of one attack; 0 without the stress test.
-    pub(crate) fn attack_trials(&self) -> u64 {
-        let trials = 2 * (self.method.attack_faults + SUSPECTS * FAULT_SEEDS);
-        if self.method.checks.contains(&Check::Stress) { trials as u64 } else { 0 }
+    /// About how many trials there are in all, if the gate rejects no candidate.
+    pub fn expected_trials(&self) -> u64 {
+        let early_gate = if self.method.gates_early { self.gate_trials() } else { 0 };
+        self.search_trials + early_gate + self.choice_trials() + self.verdict_trials()
     }
 
-    /// About how many trials there are in all, if one attack finds a weakness.
-    pub fn expected_trials(&self) -> u64 {
-        // A search that its generations end has none left for hardening.
-        let hardens = self.stages.contains(&Stage::Harden) && self.settings.trials.is_some();
-        let hardening =
-            if hardens { self.attack_trials() + self.method.hardening_trials } else { 0 };
-        self.search_trials + hardening + self.choice_trials() + self.verdict_trials()
+    /// The trials that one candidate takes at the gate.
+    pub(crate) fn gate_trials(&self) -> u64 {
+        let seeds = &self.seeds;
+        let services = self.inputs().scenario().services.len();
+        let of_check = |check: &Check| match check {
+            Check::SingleCases => 4 * SUSPECTED_VALUES * seeds.sensitivity,
+            Check::Review => REVIEW_TRIALS + REVIEW_TRIALS_PER_SERVICE * services,
+            Check::Stress => {
+                let attack = self.method.attack_faults + SUSPECTS * FAULT_SEEDS;
+                2 * (attack + STRESS_FINDINGS_MAX * seeds.stress)
+            }
+        };
+        self.method.checks.iter().map(of_check).sum::<usize>() as u64
     }
 
     /// The trials of one stack on `in_scenario` seeds of the scenarios, and `in_others` seeds of
@@ -67,28 +73,16 @@ impl SearchPlan {
     pub(crate) fn verdict_trials(&self) -> u64 {
         let seeds = &self.seeds;
         let mut trials = 2 * self.in_all_conditions(seeds.held_out_min, seeds.held_out_others);
-        for check in &self.method.checks {
-            trials += match check {
-                Check::SingleCases => 4 * SUSPECTED_VALUES * seeds.sensitivity,
-                Check::Review => {
-                    REVIEW_TRIALS
-                        + REVIEW_TRIALS_PER_SERVICE * self.inputs().scenario().services.len()
-                }
-                Check::Stress => {
-                    2 * STRESS_FINDINGS_MAX * seeds.stress + self.attack_trials() as usize
-                }
-            };
-        }
         if let Some(campaign) = self.campaign() {
             let contenders = campaign.presets.len() + self.objectives().len() - 1;
             trials += contenders * self.scenarios().len() * seeds.held_out_min;
         }
-        trials as u64 + self.curve_trials()
+        trials as u64 + self.gate_trials() + self.curve_trials()
     }
 
     /// The trials for the charts: the curves of the winner's changes, and the rule by hand.
     pub(crate) fn curve_trials(&self) -> u64 {
-        (CURVE_POINTS * self.seeds.members * self.scenarios().len()) as u64
+        (CURVE_POINTS * self.seeds.of_curves().len() * self.scenarios().len()) as u64
     }
 
     /// Says so if the budget of the generations is too small to find anything that a verdict could
@@ -112,7 +106,7 @@ impl SearchPlan {
     /// The trials of the choice that run at the larger size of the survivors.
     pub(crate) fn survivor_trials(&self) -> u64 {
         let trials = SURVIVOR_ROUNDS * self.seeds.validation.len();
-        if self.stages.contains(&Stage::Race) { trials as u64 } else { 0 }
+        if self.sizes.are_scaled() { trials as u64 } else { 0 }
     }
 
     /// The trials that run at full size after a search on a scaled model.

@@ -156,6 +156,19 @@ impl Criteria {
         self.violation(baseline, candidate) + more
     }
 
+    /// The violation in a condition. A campaign's own constraints bind only in its scenarios.
+    pub(crate) fn violation_in(
+        &self,
+        condition: Condition,
+        baseline: &Figures,
+        candidate: &Figures,
+    ) -> f64 {
+        match condition {
+            Condition::Scenario => self.violation_in_scenario(baseline, candidate),
+            _ => self.violation(baseline, candidate),
+        }
+    }
+
     /// The value of each objective.
     pub(crate) fn values(&self, figures: &Figures) -> Vec<f64> {
         self.objectives

@@ -46,10 +46,10 @@ use crate::stress::faults::{Budget, FaultSpace};
 pub(crate) const KNEE: &str = "knee";
 /// The version of the search method. A search does not resume a folder of another version, so that
 /// folder keeps its result.
-pub(crate) const METHOD: u32 = 7;
+pub(crate) const METHOD: u32 = 8;
 /// The default number of search trials for each gene, and the least and most in all.
 const TRIALS_PER_GENE: u64 = 8;
-const TRIALS_MIN: u64 = 600;
+const TRIALS_MIN: u64 = 800;
 const TRIALS_MAX: u64 = 2_400;
 /// The default number of search trials if each trial is one episode.
 const EPISODE_TRIALS: u64 = 2_000;
@@ -146,7 +146,7 @@ impl SearchPlan {
             request: request.clone(),
             space,
             criteria,
-            settings: Settings::of_scenario(inputs.seed(), algorithm, trials),
+            settings: Settings::of_scenario(inputs.seed(), algorithm, trials, has_episodes),
             shape: Shape { is_campaign: false, has_episodes, sizes },
         })?;
         Ok(SearchPlan { left_out, ..plan })
@@ -170,7 +170,7 @@ impl SearchPlan {
             seed: inputs.seed(),
             search_trials,
             analysis: None,
-            stages: shape.stages(criteria.objectives.len(), stress),
+            stages: shape.stages(criteria.objectives.len()),
             method: Method::new(shape, inputs, &settings, search_trials, stress),
             seeds: Seeds::new(shape, inputs, &settings),
             sizes: shape.sizes,

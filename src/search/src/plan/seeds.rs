@@ -1,8 +1,8 @@
 //! The seeds of a search, by the stage that may use them.
 //!
-//! There are three separate sets. The generations use the *search* seeds, the winner is chosen on
-//! the *validation* seeds, and the verdict uses the *held-out* seeds, which no choice has seen. The
-//! numbers of seeds are chosen by hand, unless a constant says otherwise.
+//! There are three separate sets. The generations use the *search* seeds, the *validation* seeds
+//! help to choose and explain the winner, and the verdict uses the *held-out* seeds, which no choice
+//! has seen. The gate has seeds of its own. The numbers of seeds are chosen by hand, unless a constant says otherwise.
 
 use std::sync::Arc;
 
@@ -16,6 +16,9 @@ use super::conditions::Condition;
 use super::method::Shape;
 use crate::campaign::settings::{FAULT_SEEDS, HELD_OUT_SEEDS, PAIRS_MIN, Settings};
 
+/// The seed of the gate's faults. It is the same in every search, so that no search seed gets a
+/// candidate through by luck, and it is the default of `hms review`.
+pub(crate) const GATE_SEED: Seed = Seed(1);
 /// The seeds of each other condition that a member of the population must run.
 const MEMBER_OTHERS: usize = 2;
 /// Each other condition runs one validation seed in so many, and at most so many.
@@ -26,13 +29,14 @@ pub(crate) const HELD_OUT_OTHERS: usize = 8;
 /// The search trials for each unit of [`Seeds::scale`], and its greatest value.
 const TRIALS_PER_SCALE: u64 = 1_000;
 const SCALE_MAX: u64 = 4;
-/// For each unit of [`Seeds::scale`]: the episodes that a member of the population runs at first,
-/// and the episodes on which the winner is chosen.
-const MEMBER_EPISODES: usize = 18;
+/// For each unit of [`Seeds::scale`], the episodes that a member of the population runs: each of the
+/// fifteen kinds twice. A race stops most candidates early, so these cost less than they seem to.
+const MEMBER_EPISODES: usize = 30;
+/// The same for the choice of the winner, and for the ends of an assumed range.
 const VALIDATION_EPISODES: usize = 27;
-/// Each of the fifteen kinds of episode twice. With 18, leaders in the search benchmark dropped changes
-/// that cure the episodes which they had not met.
-const MEMBER_EPISODES_MIN: usize = 30;
+const SENSITIVITY_EPISODES: usize = 9;
+/// The most seeds of the curves of a winner's changes.
+const CURVE_SEEDS_MAX: usize = 30;
 /// After a search on a scaled model: the fewest held-out seeds without and with episodes, and the
 /// factor by which they may grow.
 pub(crate) const CASES_MIN: usize = 12;
@@ -49,13 +53,11 @@ pub(crate) struct Sample<'a> {
     pub(crate) scenario: &'a [Seed],
     /// Seeds of each other condition; none leaves those conditions out.
     pub(crate) others: &'a [Seed],
-    /// The only other condition that is run; `None`: all of them.
-    pub(crate) only: Option<Condition>,
 }
 
 impl<'a> Sample<'a> {
     pub(crate) fn new(scenario: &'a [Seed], others: &'a [Seed]) -> Self {
-        Sample { scenario, others, only: None }
+        Sample { scenario, others }
     }
 
     /// Each condition that is run, with its seeds.
@@ -64,9 +66,6 @@ impl<'a> Sample<'a> {
             |condition| if condition == Condition::Scenario { self.scenario } else { self.others };
         Condition::ALL
             .into_iter()
-            .filter(|condition| {
-                *condition == Condition::Scenario || self.only.is_none_or(|only| only == *condition)
-            })
             .map(|condition| (condition, seeds(condition)))
             .filter(|(_, seeds)| !seeds.is_empty())
             .collect()
@@ -76,7 +75,7 @@ impl<'a> Sample<'a> {
 /// The seeds, and how many of them each step takes.
 #[derive(Clone, Debug)]
 pub(crate) struct Seeds {
-    /// The seeds of the generations, and a few more if an attack needs them.
+    /// The seeds of the generations.
     pub(crate) search: Vec<Seed>,
     /// How many a candidate must run to join the population, and the most that it runs.
     pub(crate) members: usize,
@@ -96,6 +95,8 @@ pub(crate) struct Seeds {
     pub(crate) stress: usize,
     /// On how many seeds the ends of an assumed range are compared.
     pub(crate) sensitivity: usize,
+    /// [`GATE_SEED`], but for the judge of the benchmark.
+    pub(crate) gate: Seed,
     master: Seed,
     /// The scenario over whose episodes they are spread, if any.
     episodes: Option<Arc<Scenario>>,
@@ -128,7 +129,7 @@ impl Seeds {
         let mut validation = settings.validation as usize;
         if shape.has_episodes {
             scale = Seeds::scale(settings);
-            members = MEMBER_EPISODES_MIN.max(scale * MEMBER_EPISODES);
+            members = scale * MEMBER_EPISODES;
             // On a scaled model, only the choice sees a larger size.
             validation = scale.max(if is_scaled { 2 } else { 1 }) * VALIDATION_EPISODES;
         }
@@ -149,7 +150,7 @@ impl Seeds {
         let episodes = shape.has_episodes.then(|| Arc::clone(inputs.stated_scenario()));
         let plan = SeedPlan::new(inputs.seed());
         Seeds {
-            search: draw(episodes.as_deref(), &plan.search, search_max.max(FAULT_SEEDS)),
+            search: draw(episodes.as_deref(), &plan.search, search_max),
             members,
             search_max,
             scale,
@@ -162,7 +163,8 @@ impl Seeds {
             held_out_others: if is_scaled { SCALED_OTHERS } else { others },
             held_out_higher_load: if is_scaled { CASES_MIN } else { others },
             stress: others.min(HELD_OUT_OTHERS),
-            sensitivity: scale * MEMBER_EPISODES / 2,
+            sensitivity: scale * SENSITIVITY_EPISODES,
+            gate: GATE_SEED,
             master: inputs.seed(),
             episodes,
         }
@@ -182,9 +184,19 @@ impl Seeds {
         &self.search[..self.members]
     }
 
+    /// Those of them on which the curves of a winner's changes are measured.
+    pub(crate) fn of_curves(&self) -> &[Seed] {
+        &self.search[..self.members.min(CURVE_SEEDS_MAX)]
+    }
+
     /// The seeds that a member of the population runs in each other condition.
     pub(crate) fn of_other_conditions(&self) -> &[Seed] {
         &self.search[..MEMBER_OTHERS * self.scale]
+    }
+
+    /// Those that it runs in a condition in which it seems to exceed a limit.
+    pub(crate) fn of_closer_look(&self) -> &[Seed] {
+        &self.search[..HELD_OUT_OTHERS.min(self.search_max)]
     }
 
     /// So many seeds of another master seed, spread over the episodes as its own are.
@@ -205,9 +217,14 @@ impl Seeds {
         draw(self.episodes.as_deref(), &seeds, first + count).split_off(first)
     }
 
-    /// So many seeds that only the stress test of a round uses.
-    pub(crate) fn of_stress_test(&self, round: usize, count: usize) -> Vec<Seed> {
-        let of_round = self.master.derive("evolve/stress", round as u64);
-        (0..count as u64).map(|index| of_round.derive("evolve/stress", index)).collect()
+    /// The seeds on which the stress test screens its faults.
+    pub(crate) fn of_attack(&self) -> Vec<Seed> {
+        draw(self.episodes.as_deref(), &SeedPlan::new(self.gate).search, FAULT_SEEDS)
+    }
+
+    /// So many seeds on which the stress test judges the faults that it suspects.
+    pub(crate) fn of_stress_test(&self, count: usize) -> Vec<Seed> {
+        let first = self.gate.derive("evolve/stress", 0);
+        (0..count as u64).map(|index| first.derive("evolve/stress", index)).collect()
     }
 }

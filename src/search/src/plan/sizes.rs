@@ -2,8 +2,8 @@
 //!
 //! | step | size |
 //! |---|---|
-//! | generations (2,000 trials), further broad changes to their leader, stress test, `Find out`, weak points | A *scaled model* with as few as 20 requests a second and about the same utilization: requests and timeouts take longer, and there are fewer workers. |
-//! | the choice, the shares of the gain, the figures of the stress test and of a front | Up to five times that load. Counts, limits and timeouts are tried at other values, since they scale badly. |
+//! | generations (2,000 trials), stress test, `Find out`, weak points | A *scaled model* with as few as 20 requests a second and about the same utilization: requests and timeouts take longer, and there are fewer workers. |
+//! | the choice, the shares of the gain, the figures of the stress test and of a front | Up to five times that load. Counts and limits are tried at other values, since they scale badly. |
 //! | the verdict, and collapses that a scaled model has shown | Full size: 36 to 144 episodes, or 12 to 48 seeds of your own faults, and two seeds of each other condition. |
 //!
 //! The gain in the choice decides how many cases the verdict gets; the time estimate assumes the

@@ -1,6 +1,7 @@
 //! Ranks candidates on shared seeds: by their constraints first, then by their score.
 
 pub(crate) mod estimate;
+pub(crate) mod hazard;
 pub(crate) mod objective;
 pub(crate) mod recovery;
 pub(crate) mod scoring;
@@ -13,8 +14,7 @@ use hms_machine::sort::SharedSort;
 use hms_study::outcomes::Stopped;
 
 use self::scoring::Scoring;
-use self::trials::{BASELINE, Trials, Variant};
-use crate::campaign::settings::FAULT_SEEDS;
+use self::trials::{BASELINE, Trials};
 use crate::genes::space::Changes;
 use crate::plan::conditions::Condition;
 use crate::plan::seeds::Sample;
@@ -25,13 +25,22 @@ pub(crate) struct Rated {
     pub(crate) changes: Changes,
     /// See [`Scoring::gain`].
     pub(crate) gain: f64,
-    /// [`Scoring::score`], less the price of the harm under the known weaknesses.
+    /// See [`Scoring::score`].
     pub(crate) score: f64,
     /// The sum of the violations of all constraints in all conditions of the sample; infinite if a
     /// trial failed.
     pub(crate) violation: f64,
-    /// The last of the other conditions in which it violates a constraint.
-    pub(crate) violated_in: Option<Condition>,
+    /// The last place in which it violates one. Later places have fewer cases.
+    pub(crate) obstacle: Option<Obstacle>,
+}
+
+/// Why a candidate is not feasible.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Obstacle {
+    /// It exceeds a limit in this condition.
+    Limit(Condition),
+    /// It fails in the gate's hazard at this position.
+    Hazard(usize),
 }
 
 impl Rated {
@@ -39,9 +48,14 @@ impl Rated {
         self.violation == 0.0
     }
 
-    /// Whether it scores at least as high as `other`, and violates the constraints no more.
+    /// Whether it scores at least as high as `other`, and violates the constraints no more. One that
+    /// fails a hazard never is.
     pub(crate) fn is_no_worse_than(&self, other: &Rated) -> bool {
-        self.score >= other.score && self.violation <= other.violation
+        self.score >= other.score && self.violation <= other.violation && !self.fails_hazard()
+    }
+
+    pub(crate) fn fails_hazard(&self) -> bool {
+        matches!(self.obstacle, Some(Obstacle::Hazard(_)))
     }
 
     /// Better candidates come first: feasible ones before the others, then by score (after Deb
@@ -56,7 +70,8 @@ impl Rated {
     }
 }
 
-/// Runs the candidates on a sample and rates them, in their order.
+/// Runs the candidates on a sample and rates them, in their order. A sample with the other
+/// conditions also has the hazards that the gate has found.
 pub(crate) fn rate(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
@@ -65,16 +80,30 @@ pub(crate) fn rate(
 ) -> Result<Vec<Rated>, Stopped> {
     let mut batches = sample.batches();
     batches.retain(|(condition, _)| trials.plan.method.ranked_in.contains(condition));
-    // Known weaknesses run a quarter of the seeds, up to their limit.
-    let fault_seeds = &sample.scenario[..sample.scenario.len().div_ceil(4).min(FAULT_SEEDS)];
-    let conditions = batches.iter().map(|(condition, seeds)| (Variant::from(*condition), *seeds));
-    let weaknesses = scoring.weaknesses.iter().map(|(faults, _)| (faults.into(), fault_seeds));
-    trials.run(candidates, &conditions.chain(weaknesses).collect::<Vec<_>>())?;
+    trials.run(candidates, &batches)?;
+
+    let hazards = if sample.others.is_empty() { 0 } else { trials.hazards() };
     let mut all = Vec::new();
     for changes in candidates {
+        // On two seeds, chance alone can exceed a limit. So more of them decide.
+        let mut batches = batches.clone();
+        for batch in batches.iter_mut().filter(|(condition, _)| *condition != Condition::Scenario) {
+            let violation = trials.violation(changes, *batch)?;
+            if violation > 0.0 && violation.is_finite() {
+                batch.1 = trials.plan.seeds.of_closer_look();
+                trials.run(std::slice::from_ref(changes), &[*batch])?;
+            }
+        }
+
         let mut rated = rate_in_conditions(trials, scoring, changes, &batches);
-        for (faults, price) in &scoring.weaknesses {
-            rated.score -= price * trials.paired(changes, (faults, fault_seeds)).excess();
+        // The newest hazard comes first, since it stops most.
+        for position in (0..hazards).rev() {
+            let excess = trials.excess_in_hazard(changes, position)?;
+            if excess > 0.0 {
+                rated.violation += excess;
+                rated.obstacle = Some(Obstacle::Hazard(position));
+                break;
+            }
         }
         all.push(rated);
     }
@@ -104,7 +133,7 @@ fn rate_in_conditions(
         gain: f64::NEG_INFINITY,
         score: f64::NEG_INFINITY,
         violation: 0.0,
-        violated_in: None,
+        obstacle: None,
     };
     for &(condition, seeds) in batches {
         // A baseline that fails leaves nothing to compare with. The verdict reports it.
@@ -113,16 +142,14 @@ fn rate_in_conditions(
             rated.violation = f64::INFINITY;
             continue;
         };
+        let violation = scoring.criteria.violation_in(condition, &baseline, &candidate);
+        if violation > 0.0 {
+            rated.violation += violation;
+            rated.obstacle = Some(Obstacle::Limit(condition));
+        }
         if condition == Condition::Scenario {
-            rated.violation += scoring.criteria.violation_in_scenario(&baseline, &candidate);
             rated.gain = scoring.gain(&baseline, &candidate);
             rated.score = scoring.score(&baseline, &candidate, trials.plan.space.size(changes));
-        } else {
-            let violation = scoring.criteria.violation(&baseline, &candidate);
-            rated.violation += violation;
-            if violation > 0.0 {
-                rated.violated_in = Some(condition);
-            }
         }
     }
     rated

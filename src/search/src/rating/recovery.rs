@@ -103,7 +103,7 @@ impl Faults {
         }
     }
 
-    fn mean_time_to_restore(&self, kind: &str) -> Option<f64> {
+    pub(crate) fn mean_time_to_restore(&self, kind: &str) -> Option<f64> {
         let (_, phases) = self.phases().into_iter().find(|(name, _)| name == kind)?;
         Some(phases.iter().sum())
     }

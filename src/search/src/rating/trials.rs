@@ -15,6 +15,7 @@ use hms_machine::sort::SharedSort;
 use hms_study::outcomes::{Cases, Figure, Occasion, Paired, Reading, Size, Stopped, Table};
 use hms_study::trials::Measured;
 
+use super::hazard::Hazard;
 use super::recovery;
 use crate::genes::space::Changes;
 use crate::goals::figures::Figures;
@@ -109,6 +110,8 @@ pub(crate) struct Trials<'a> {
     /// The baseline's inputs in each variant, or why the scenario cannot have its faults.
     variants: BTreeMap<Variant, Result<Vec<Inputs>, String>>,
     known: BTreeMap<Key, BTreeMap<Seed, TrialResult>>,
+    /// Each with the excess of the candidates that have met it.
+    hazards: Vec<(Hazard, BTreeMap<Changes, f64>)>,
     criteria: Criteria,
     count: u64,
 }
@@ -122,6 +125,7 @@ impl<'a> Trials<'a> {
             size: plan.sizes.search,
             variants: BTreeMap::new(),
             known: BTreeMap::new(),
+            hazards: Vec::new(),
             criteria: plan.criteria.clone(),
             count: 0,
         }
@@ -144,9 +148,9 @@ impl<'a> Trials<'a> {
         result
     }
 
-    /// Goes on at another size.
-    pub(crate) fn resize(&mut self, size: Size) {
-        self.size = size;
+    /// Goes on at another size. Returns the one before.
+    pub(crate) fn resize(&mut self, size: Size) -> Size {
+        std::mem::replace(&mut self.size, size)
     }
 
     fn key(&self, changes: &Changes, variant: impl Into<Variant>) -> Key {
@@ -230,19 +234,56 @@ impl<'a> Trials<'a> {
         Some(Cases { baseline, seeds, size, occasion: variant.occasion(), condition })
     }
 
-    /// Runs a candidate in the `hazards`, where another one has collapsed, and counts its own
-    /// [`Trials::collapses`].
-    pub(crate) fn collapses_in(
+    /// Adds the cases in which the gate has `rejected` a candidate.
+    pub(crate) fn add_hazard(&mut self, hazard: Hazard, rejected: &Changes) {
+        self.hazards.push((hazard, BTreeMap::from([(rejected.clone(), 1.0)])));
+    }
+
+    /// The number of hazards.
+    pub(crate) fn hazards(&self) -> usize {
+        self.hazards.len()
+    }
+
+    pub(crate) fn hazard(&self, position: usize) -> &Hazard {
+        &self.hazards[position].0
+    }
+
+    /// By how much a candidate fails in the hazard at a position; 0 if it passes.
+    pub(crate) fn excess_in_hazard(
         &mut self,
         changes: &Changes,
-        hazards: &[(Variant, Seed)],
-    ) -> Result<usize, Stopped> {
-        self.run_each(
-            hazards
-                .iter()
-                .map(|(variant, seed)| (changes, variant.clone(), std::slice::from_ref(seed))),
-        )?;
-        Ok(self.collapses(changes).len())
+        position: usize,
+    ) -> Result<f64, Stopped> {
+        let (hazard, known) = &self.hazards[position];
+        if changes.is_empty() || known.contains_key(changes) {
+            return Ok(known.get(changes).copied().unwrap_or(0.0));
+        }
+
+        let excess = match hazard {
+            Hazard::Setback(cases) => {
+                self.count += cases.trials() as u64;
+                cases.excess(self.table, &self.plan.space.apply(changes))?
+            }
+            Hazard::Limits(condition, seeds) => {
+                self.violation(changes, (*condition, &seeds.clone()))?
+            }
+        };
+        self.hazards[position].1.insert(changes.clone(), excess);
+        Ok(excess)
+    }
+
+    /// Runs a candidate, and returns by how much it exceeds the limits; 0 if it keeps them.
+    pub(crate) fn violation(
+        &mut self,
+        changes: &Changes,
+        batch: (Condition, &[Seed]),
+    ) -> Result<f64, Stopped> {
+        self.run(std::slice::from_ref(changes), &[batch])?;
+        Ok(match [BASELINE, changes].map(|side| self.mean(side, batch)) {
+            [Ok(before), Ok(after)] => self.criteria.violation_in(batch.0, &before, &after),
+            [Err(_), _] => 0.0,
+            [Ok(_), Err(_)] => f64::INFINITY,
+        })
     }
 
     /// Sets the objectives, which may depend on the first trials of the baseline.

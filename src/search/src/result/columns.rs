@@ -14,7 +14,6 @@ use hms_results::Role;
 use crate::campaign::SearchCampaign;
 use crate::genes::space::Changes;
 use crate::stages::evolve::course::{Entry, Step};
-use crate::stages::evolve::variation::CHANGES_MAX;
 use crate::storage::tables::Frame;
 
 pub(super) fn of_history(frame: &mut Frame, campaign: &SearchCampaign, entries: &[Entry]) {
@@ -87,7 +86,8 @@ fn of_candidates(frame: &mut Frame, campaign: &SearchCampaign, rows: &[(&Changes
 pub(super) fn of_generations(frame: &mut Frame, campaign: &SearchCampaign, steps: &[Step]) {
     let width = campaign.goals.targets.len();
     let values = campaign.space.genes.iter().map(|gene| gene.values.len()).collect();
-    let lists = ChangeLists::new(values, CHANGES_MAX).expect("the genes have values");
+    let lists =
+        ChangeLists::new(values, campaign.space.genes.len()).expect("the genes have values");
     let help = "Trials that racing has saved so far.";
     frame.counts("trials_saved", help, |row| Some(steps[row].saved));
     let help = "Share of the population that meets the campaign's constraints.";

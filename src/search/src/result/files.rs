@@ -207,6 +207,9 @@ fn markdown(plan: &SearchPlan, result: &SearchResult) -> String {
     result.next_steps.iter().for_each(|step| text += &format!("\n{}\n", plain(step)));
     if !result.changes.is_empty() {
         text += &changes_section(result);
+        let prices = result.prices();
+        text += if prices.is_empty() { "" } else { "\nTheir price:\n\n" };
+        prices.iter().for_each(|sentence| text += &format!("- {}\n", plain(sentence)));
         text +=
             "\n## Results on held-out seeds\n\n| | your settings | optimized |\n|---|---:|---:|\n";
         let rows: Vec<Row> = [result.figures(), result.other_conditions()].concat();

@@ -5,6 +5,7 @@ pub(crate) mod columns;
 pub(crate) mod files;
 pub(crate) mod first_format;
 pub mod folder;
+pub(crate) mod inheritance;
 pub(crate) mod launch;
 pub(crate) mod recommendation;
 pub(crate) mod sections;

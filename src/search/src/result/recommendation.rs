@@ -27,8 +27,8 @@ use crate::goals::evaluator::NamedScenario;
 use crate::goals::objective::Objective;
 use crate::plan::conditions::conditions_of;
 use crate::plan::criteria::Criteria;
-use crate::plan::seeds::{Sample, Seeds};
-use crate::plan::tolerance::Tolerance;
+use crate::plan::seeds::{GATE_SEED, Sample, Seeds};
+use crate::plan::tolerance::{Evidence, Tolerance};
 use crate::plan::{METHOD, SearchError, SearchPlan};
 use crate::stages::answer::SearchResult;
 use crate::stages::answer::sentences::KEEP;
@@ -333,12 +333,18 @@ impl Recommendation {
         };
         let mut confirmation = hearing.compare(stack)?;
         let mut setbacks = Vec::from_iter(hearing.judge(stack)?.iter().flat_map(Judged::setbacks));
-        let mut objection =
-            setbacks.iter().find(|setback| !self.tolerance.elsewhere().allows(setback)).cloned();
+        let mut objection = setbacks
+            .iter()
+            .find(|setback| !self.tolerance.allows(setback, Evidence::Other))
+            .cloned();
         if scenarios[0].scenario().episodes.is_some() && objection.is_none() {
-            let (findings, _) = review(&table, &scenarios[0], stack, &criteria)?;
+            let (findings, _) =
+                review(&table, &scenarios[0].with_seed(GATE_SEED), stack, &criteria)?;
             let found = Vec::from_iter(findings.iter().flat_map(Judged::setbacks));
-            objection = found.iter().find(|setback| !self.tolerance.allows(setback)).cloned();
+            objection = found
+                .iter()
+                .find(|setback| !self.tolerance.allows(setback, Evidence::SingleFault))
+                .cloned();
             setbacks.extend(found);
         }
         confirmation.conclude(setbacks, objection);

@@ -36,7 +36,9 @@ pub(crate) fn write_search(
         Some(row as u64)
     });
     frame.counts("evaluations", "Candidates so far.", |row| Some(steps[row].candidates as u64));
-    frame.counts("trials", "Trials so far.", |row| Some(steps[row].trials));
+    frame.counts("trials", "Trials so far, without those of the gate.", |row| {
+        Some(steps[row].trials)
+    });
     let seeds = plan.seeds.members as u64;
     frame.counts("seeds", "Search seeds behind the figures of this row.", |_| Some(seeds));
     let help = "Lowest loss in the first objective among feasible candidates.";

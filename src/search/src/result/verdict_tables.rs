@@ -226,8 +226,10 @@ fn curves(result: &SearchResult) -> Frame {
     frame.switches("is_recommended", "It is the recommended value.", is_recommended);
     let help = "It keeps the limits under the scenario's faults.";
     frame.switches("feasible", help, |row| rows[row].1.is_feasible);
-    let seeds = result.on_search_seeds.seeds as u64;
-    frame.counts("seeds", "The search seeds, which are those of the generations.", |_| Some(seeds));
+    let seeds = result.on_search_seeds.curve_seeds as u64;
+    frame.counts("seeds", "The search seeds, which are the first ones of the generations.", |_| {
+        Some(seeds)
+    });
     add_estimates(&mut frame, |row| (rows[row].2, rows[row].3));
     frame
 }

@@ -6,14 +6,14 @@
 use hms_evolve::Rng;
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
-use hms_study::outcomes::{Figure, Judged, Setback, Severity, Stopped};
+use hms_study::outcomes::{Figure, Judged, Setback, Stopped};
 use hms_study::units::percent;
 use serde::{Deserialize, Serialize};
 
 use crate::campaign::settings::FAULT_SEEDS;
 use crate::genes::space::Changes;
 use crate::plan::budget::SUSPECTS;
-use crate::rating::scoring::Weakness;
+use crate::plan::tolerance::Evidence;
 use crate::rating::trials::Trials;
 use crate::stress::counter_cases::counter_cases;
 use crate::stress::exploration::Exploration;
@@ -22,7 +22,7 @@ use crate::stress::faults::{Faults, Site};
 /// The winner against the baseline under faults that the scenario does not have.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct StressTest {
-    /// How many faults, or pairs of faults, were screened on the winner, each on one search seed.
+    /// How many faults, or pairs of faults, were screened on the winner, each on one seed.
     pub tried: usize,
     /// The worst for the winner, and those that were added to the search. Those under which the
     /// winner is worse come first.
@@ -122,22 +122,21 @@ impl StressFinding {
     }
 }
 
-/// The weaknesses of a candidate on the search seeds, the worst first, and how many faults were
-/// tried. Attacks with another `stream` draw other mutations.
+/// The faults under which a candidate seems worse than the baseline, the worst first, and how many
+/// were tried.
 pub(crate) fn find_weaknesses(
     trials: &mut Trials<'_>,
     candidate: &Changes,
-    stream: u64,
-) -> Result<(Vec<Weakness>, usize), Stopped> {
+) -> Result<(Vec<Faults>, usize), Stopped> {
     let plan = trials.plan;
-    let seeds = &plan.seeds.search[..FAULT_SEEDS];
+    let seeds = &plan.seeds.of_attack()[..];
     let space = &plan.faults;
     let is_changed =
         |service| candidate.keys().any(|gene| plan.space.genes[*gene].services.contains(&service));
     let mut sites: Vec<Site> = space.sites.clone();
     // Services that the candidate does not change are attacked last.
     sites.shared_sort_by_key(|site| !site.service().is_none_or(is_changed));
-    let rng = Rng::new(plan.seed.derive("evolve/attack", 0), stream);
+    let rng = Rng::new(plan.seeds.gate.derive("evolve/attack", 0), 1);
     let mut exploration = Exploration::new(space, &sites, plan.method.attack_faults, rng);
     exploration.begin_with(counter_cases(space, &plan.space, candidate));
     exploration.batch = plan.method.attack_batch;
@@ -153,33 +152,43 @@ pub(crate) fn find_weaknesses(
             break;
         }
         let batches = Vec::from_iter(proposed.iter().map(|faults| (faults, seed_of(faults))));
-        for (faults, excess) in proposed.iter().zip(excesses(trials, candidate, &batches)?) {
-            exploration.tell(faults.clone(), excess);
+        for (faults, severity) in proposed.iter().zip(severities(trials, candidate, &batches)?) {
+            exploration.tell(faults.clone(), severity);
         }
         tried += proposed.len();
     }
-    let suspects = exploration.most_severe().filter(|(_, excess)| *excess > 0.0).take(SUSPECTS);
-    let batches = Vec::from_iter(suspects.map(|(faults, _)| (faults, seeds)));
-    trials.run(std::slice::from_ref(candidate), &batches)?;
-    let mut weaknesses = Vec::new();
-    for (faults, seeds) in batches {
-        let paired = trials.paired(candidate, (faults, seeds));
-        let harms = |figure| paired.worst(figure).severity() == Some(Severity::Harm);
-        let is_harm = harms(Figure::Errors) || harms(Figure::Collapse);
-        weaknesses.push(Weakness { faults: faults.clone(), excess: paired.excess(), is_harm });
+
+    // Single faults have places of their own, since the gate may be stricter with them.
+    let mut batches = Vec::new();
+    for is_single in [true, false] {
+        let suspects = exploration.most_severe().filter(|(_, severity)| *severity > 0.0);
+        let suspects = suspects.filter(|(faults, _)| (faults.len() == 1) == is_single);
+        batches.extend(suspects.take(SUSPECTS).map(|(faults, _)| (faults, seeds)));
     }
-    weaknesses.retain(|weakness| weakness.excess > 0.0);
-    weaknesses.shared_sort_by(|first, second| second.excess.total_cmp(&first.excess));
-    Ok((weaknesses, tried))
+
+    let mut weaknesses: Vec<_> =
+        severities(trials, candidate, &batches)?.into_iter().zip(batches).collect();
+    weaknesses.retain(|(severity, _)| *severity > 0.0);
+    weaknesses.shared_sort_by(|(first, _), (second, _)| second.total_cmp(first));
+    Ok((weaknesses.into_iter().map(|(_, (faults, _))| faults.clone()).collect(), tried))
 }
 
-/// Runs a candidate under the faults of each batch, and returns by how much it exceeds the
-/// threshold for being worse than the baseline; 0 where it does not.
-pub(crate) fn excesses(
+/// Runs a candidate under the faults of each batch, and returns its rise as a multiple of what the
+/// gate rejects; 0 where it is not even worse than the baseline.
+///
+/// In points, the greatest rises are where the baseline fails much too, and those are seldom harm.
+fn severities(
     trials: &mut Trials<'_>,
     candidate: &Changes,
     batches: &[(&Faults, &[Seed])],
 ) -> Result<Vec<f64>, Stopped> {
     trials.run(std::slice::from_ref(candidate), batches)?;
-    Ok(batches.iter().map(|batch| trials.paired(candidate, *batch).excess()).collect())
+    let severity = |batch: &(&Faults, &[Seed])| {
+        let limit = trials.plan.method.tolerance.limit(Evidence::under(batch.0));
+        let paired = trials.paired(candidate, *batch);
+        let rises = [Figure::Errors, Figure::Collapse].map(|figure| paired.worst(figure));
+        let reached = rises.iter().filter(|rise| rise.severity().is_some());
+        reached.map(|rise| rise.size(limit)).fold(0.0, f64::max)
+    };
+    Ok(batches.iter().map(severity).collect())
 }

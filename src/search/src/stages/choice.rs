@@ -1,18 +1,16 @@
-//! Chooses the winner on validation seeds, removes the changes that it does not need, and measures
+//! Chooses the winner, removes the changes that it does not need, and measures
 //! what each remaining one gives.
 
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
 use hms_study::outcomes::Stopped;
 
-use super::evolve::Search;
 use super::{Phase, Run};
-use crate::genes::space::{Changes, Space, without_each};
+use crate::genes::space::{Changes, without_each};
 use crate::goals::figures::Figures;
-use crate::plan::budget::FINALISTS;
 use crate::plan::conditions::Condition;
 use crate::plan::seeds::Sample;
-use crate::rating::scoring::Scoring;
+use crate::rating::scoring::{REMEDY_PRICE, Scoring};
 use crate::rating::trials::{BASELINE, Trials};
 use crate::rating::{Rated, rank, rate, rate_one};
 
@@ -24,10 +22,12 @@ impl Run<'_> {
     /// else.
     pub(super) fn choose(&mut self) -> Result<(), Stopped> {
         self.show(Phase::Choosing, self.later_trials());
-        let Search { scoring, population, .. } = &self.search;
-        let promising = population.iter().filter(|member| member.score > 0.0).take(FINALISTS);
-        let candidates = Vec::from_iter(promising.map(|member| member.changes.clone()));
-        let finalists = choose_among(&mut self.trials, scoring, &candidates)?;
+        let finalists = if self.plan.sizes.are_scaled() {
+            super::survivors::choose(&mut self.trials, &self.search)?
+        } else {
+            let Self { search, trials, .. } = self;
+            choose_among(trials, &search.scoring, &search.finalists(), &search.choice_seeds())?
+        };
         self.set_finalists(finalists);
         Ok(())
     }
@@ -40,36 +40,32 @@ pub(crate) fn choose_among(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
     candidates: &[Changes],
+    seeds: &[Seed],
 ) -> Result<Vec<Rated>, Stopped> {
-    let space = &trials.plan.space;
-    let sample = trials.plan.seeds.validation_sample();
-    if candidates.is_empty() {
-        return rate(trials, scoring, &[Changes::new()], sample);
-    }
+    let validation = trials.plan.seeds.validation_sample();
+    let sample = Sample { scenario: seeds, ..validation };
+
+    // A limit that is exceeded here gets a warning at the verdict. A hazard is known harm.
     let mut finalists = rank(trials, scoring, candidates, sample)?;
-    loop {
-        let winner = finalists[0].clone();
-        let Removable { worth_trying, needed } =
-            removable_changes(trials, scoring, &winner, sample.scenario)?;
-        // Removing all needless changes at once takes one run of the cases, not one for each
-        // change.
-        if !needed.is_empty() && needed != winner.changes && space.is_valid(&needed) {
-            let rated = rate_one(trials, scoring, &needed, sample)?;
-            if rated.is_no_worse_than(&winner) {
-                finalists.insert(0, rated);
-                continue;
-            }
-        }
-        let reduced = rate(trials, scoring, &worth_trying, Sample { others: &[], ..sample })?;
-        match simplify(trials, space, scoring, &winner, &reduced, sample)? {
-            Some(simpler) => finalists.insert(0, simpler),
-            None => break,
-        }
+    finalists.retain(|finalist| !finalist.fails_hazard());
+    if finalists.is_empty() {
+        return rate(trials, scoring, &[Changes::new()], validation);
+    }
+
+    while let Some(simpler) = simplify(trials, scoring, &finalists[0], sample)? {
+        finalists.retain(|finalist| finalist.changes != simpler.changes);
+        finalists.insert(0, simpler);
     }
     while let Some(milder) = milder_twin(trials, scoring, &finalists[0], sample)? {
         finalists.retain(|finalist| finalist.changes != milder.changes);
         finalists.insert(0, milder);
     }
+
+    // The result gives the figures of all finalists on the validation seeds.
+    if !seeds.starts_with(validation.scenario) {
+        finalists.truncate(1);
+    }
+    trials.run(&[finalists[0].changes.clone()], &[(Condition::Scenario, validation.scenario)])?;
     Ok(finalists)
 }
 
@@ -135,8 +131,7 @@ pub(crate) fn cases_by(
     Ok(cases.into_iter().map(|(_, seed)| *seed).collect())
 }
 
-/// The seeds on which the winner is run without each of its changes: of a large system's episodes
-/// those in which it gains most, and otherwise all.
+/// One in so many of some seeds: those on which the winner gains most.
 fn gainful_cases(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
@@ -152,54 +147,25 @@ fn gainful_cases(
     Ok(cases)
 }
 
-/// The seeds that explain the winner: the [`gainful_cases`], or all if a change gains nothing there.
+/// The seeds that explain the winner: the validation seeds, or of a large system its
+/// [`gainful_cases`]. If a change gains nothing there, the `choice_seeds` are added.
 pub(crate) fn cases_for_shares(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
     winner: &Changes,
-    seeds: &[Seed],
+    choice_seeds: &[Seed],
 ) -> Result<Vec<Seed>, Stopped> {
-    let cases = gainful_cases(trials, scoring, winner, seeds)?;
-    let (_, losses) = lost_without_each(trials, scoring, winner, &cases)?;
-    Ok(if losses.iter().all(|loss| *loss > 0.0) { cases } else { seeds.to_vec() })
-}
-
-/// Which of a winner's changes may be needless, judged on the [`gainful_cases`] alone.
-struct Removable {
-    /// The winner with only the changes that gain more than their own price.
-    needed: Changes,
-    /// The winner without one change, for each change whose removal might not lower the score. That
-    /// assumes the best: that all harm and costs go away with it.
-    worth_trying: Vec<Changes>,
-}
-
-fn removable_changes(
-    trials: &mut Trials<'_>,
-    scoring: &Scoring,
-    winner: &Rated,
-    seeds: &[Seed],
-) -> Result<Removable, Stopped> {
-    let space = &trials.plan.space;
-    let mut needed = winner.changes.clone();
-    let reduced = without_each(&needed);
-    let cases = gainful_cases(trials, scoring, &needed, seeds)?;
-    let figures = match trials.mean(&needed, (Condition::Scenario, seeds)) {
-        Ok(figures) if cases.len() < seeds.len() => figures,
-        _ => return Ok(Removable { needed, worth_trying: reduced }),
-    };
-    let price = |changes: &Changes| scoring.price_of_change(&figures) * space.size(changes);
-    let (_, losses) = lost_without_each(trials, scoring, &needed, &cases)?;
-    let mut worth_trying = Vec::new();
-    for (rest, loss) in reduced.into_iter().zip(losses) {
-        let earned = loss * cases.len() as f64 / seeds.len() as f64;
-        if earned <= price(&winner.changes) - price(&rest) {
-            needed.retain(|gene, _| rest.contains_key(gene));
-        }
-        if winner.gain - earned - price(&rest) >= winner.score {
-            worth_trying.push(rest);
-        }
+    let mut cases = trials.plan.seeds.validation.clone();
+    if trials.plan.sizes.are_scaled() {
+        cases = gainful_cases(trials, scoring, winner, &cases)?;
     }
-    Ok(Removable { needed, worth_trying })
+
+    let (_, losses) = lost_without_each(trials, scoring, winner, &cases)?;
+    if losses.iter().any(|loss| *loss <= 0.0) {
+        let more: Vec<&Seed> = choice_seeds.iter().filter(|seed| !cases.contains(seed)).collect();
+        cases.extend(more);
+    }
+    Ok(cases)
 }
 
 /// The winner's gain, and how much of it is lost without each change.
@@ -209,46 +175,55 @@ fn lost_without_each(
     winner: &Changes,
     seeds: &[Seed],
 ) -> Result<(f64, Vec<f64>), Stopped> {
-    // Shares ignore the prices of weaknesses, which measure harm and not gain.
-    let scoring = &Scoring { weaknesses: Vec::new(), ..scoring.clone() };
     let sample = Sample::new(seeds, &[]);
     let gain = rate_one(trials, scoring, winner, sample)?.gain;
     let reduced = rate(trials, scoring, &without_each(winner), sample)?;
     Ok((gain, reduced.iter().map(|rest| gain - rest.gain).collect()))
 }
 
-/// The best of the `reduced` candidates that scores no lower than the winner, and violates no more
-/// constraints.
+/// The winner with fewer changes, if that scores no lower on the sample and violates no more
+/// constraints. Only changes that do not earn their price in the [`gainful_cases`] are tried.
 fn simplify(
     trials: &mut Trials<'_>,
-    space: &Space,
     scoring: &Scoring,
     winner: &Rated,
-    reduced: &[Rated],
     sample: Sample<'_>,
 ) -> Result<Option<Rated>, Stopped> {
-    let keeps_score = |simpler: &Rated| {
-        simpler.score >= winner.score
-            && !simpler.changes.is_empty()
-            && space.is_valid(&simpler.changes)
-    };
-    let mut promising: Vec<&Rated> =
-        reduced.iter().filter(|simpler| keeps_score(simpler)).collect();
-    promising.shared_sort_by(|first, second| first.order(second));
-    if trials.plan.method.removes_at_once && promising.len() > 1 {
-        let mut needed = winner.changes.clone();
-        needed.retain(|gene, _| promising.iter().all(|simpler| simpler.changes.contains_key(gene)));
-        if space.is_valid(&needed) {
-            let rated = rate_one(trials, scoring, &needed, sample)?;
-            if keeps_score(&rated) && rated.violation <= winner.violation {
-                return Ok(Some(rated));
-            }
+    let plan = trials.plan;
+    let changes = &winner.changes;
+    let validation = &plan.seeds.validation[..];
+    let seeds = if sample.scenario.starts_with(validation) { validation } else { sample.scenario };
+    let cases = gainful_cases(trials, scoring, changes, seeds)?;
+    let (_, losses) = lost_without_each(trials, scoring, changes, &cases)?;
+
+    let mut doubtful = Vec::new();
+    for (rest, loss) in without_each(changes).into_iter().zip(losses) {
+        let earned = loss * cases.len() as f64 / seeds.len() as f64;
+        let price = REMEDY_PRICE * (plan.space.size(changes) - plan.space.size(&rest));
+        // The rest of the winner's score is the price of what it uses, which may go with a change.
+        let other_prices = winner.gain - winner.score - REMEDY_PRICE * plan.space.size(changes);
+        if earned <= price + other_prices.max(0.0) {
+            doubtful.push((earned - price, rest));
         }
     }
-    for candidate in promising {
-        let rated = rate_one(trials, scoring, &candidate.changes, sample)?;
-        if rated.violation <= winner.violation {
-            return Ok(Some(rated));
+    doubtful.shared_sort_by(|(first, _), (second, _)| first.total_cmp(second));
+
+    // Removing all at once takes one run of the cases, not one for each change.
+    let mut needed = changes.clone();
+    needed.retain(|gene, _| doubtful.iter().all(|(_, rest)| rest.contains_key(gene)));
+    let at_once = (doubtful.len() > 1).then_some(needed);
+
+    for simpler in at_once.into_iter().chain(doubtful.into_iter().map(|(_, rest)| rest)) {
+        if !simpler.is_empty() && plan.space.is_valid(&simpler) {
+            let in_scenario =
+                rate_one(trials, scoring, &simpler, Sample { others: &[], ..sample })?;
+            if !in_scenario.is_no_worse_than(winner) {
+                continue;
+            }
+            let rated = rate_one(trials, scoring, &simpler, sample)?;
+            if rated.is_no_worse_than(winner) {
+                return Ok(Some(rated));
+            }
         }
     }
     Ok(None)

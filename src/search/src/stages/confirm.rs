@@ -1,18 +1,20 @@
-//! The verdict on the winner. If the held-out seeds show harm, the winner is replaced, and its
-//! successor gets new ones.
+//! The verdict on the winner. If the held-out seeds show harm, or an exceeded limit without the
+//! scenario's faults, the winner is replaced, and its successor gets new ones.
 
 use hms_study::outcomes::Stopped;
 use hms_study::outcomes::difference::pairs_for_power;
 
 use super::evolve::SearchEnd;
 use super::explain::evidence;
-use super::verdict::{Confirmation, Finding, Hearing};
+use super::verdict::{Comparison, Confirmation, Finding, Hearing};
 use super::{Phase, Run, Surroundings};
 use crate::genes::space::Changes;
 use crate::plan::SearchError;
 use crate::plan::conditions::Condition;
 use crate::plan::method::Check;
 use crate::plan::seeds::{CASES_MIN, Sample};
+use crate::plan::tolerance::{Evidence, Tolerance};
+use crate::rating::hazard::Hazard;
 use crate::rating::scoring::Scoring;
 use crate::rating::trials::BASELINE;
 
@@ -24,7 +26,10 @@ impl Run<'_> {
         loop {
             self.show(Phase::Confirming, self.plan.verdict_trials());
             let mut confirmation = self.reach_verdict()?;
-            if self.guard.wants_another() && self.effort.earlier_verdicts + 1 < VERDICTS_MAX {
+            let has_verdicts_left = self.effort.earlier_verdicts + 1 < VERDICTS_MAX;
+            if has_verdicts_left
+                && (self.guard.wants_another() || self.object_to_limits(&confirmation))
+            {
                 self.replace_winner()?;
                 self.guard()?;
                 if !self.winner().is_empty() {
@@ -40,6 +45,28 @@ impl Run<'_> {
             self.confirmation = Some(confirmation);
             return Ok(());
         }
+    }
+
+    /// Makes a hazard of the first other condition in which the winner exceeds a limit, as it would
+    /// have been rejected for that in a race. Returns whether there is one.
+    fn object_to_limits(&mut self, confirmation: &Confirmation) -> bool {
+        // A pick is judged as it is, and the few seeds of a large system prove too little.
+        if self.guard.tolerance == Tolerance::Picked || self.plan.sizes.are_scaled() {
+            return false;
+        }
+
+        let winner = self.winner().clone();
+        for Comparison { condition, seeds, baseline, optimized, .. } in
+            &confirmation.comparisons[1..]
+        {
+            let is_exceeded = self.trials.criteria().violation(baseline, optimized) > 0.0;
+            if is_exceeded && self.plan.method.ranked_in.contains(condition) {
+                let hazard = Hazard::Limits(*condition, confirmation.seeds[..*seeds].to_vec());
+                self.trials.add_hazard(hazard, &winner);
+                return true;
+            }
+        }
+        false
     }
 
     fn reach_verdict(&mut self) -> Result<Confirmation, SearchError> {
@@ -59,7 +86,7 @@ impl Run<'_> {
         let confirmation = hearing.compare(&stack)?;
         for judged in hearing.judge(&stack)? {
             self.guard.setbacks.extend(judged.setbacks());
-            self.guard.object(&judged, self.guard.tolerance.elsewhere());
+            self.object(&judged, Evidence::Other, None);
         }
         if plan.method.checks.contains(&Check::SingleCases) {
             self.check(Check::SingleCases)?;

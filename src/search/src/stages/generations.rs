@@ -36,44 +36,45 @@ impl Run<'_> {
         }
         // A campaign whose budget is spent still runs one generation in its last phase.
         let mut is_spent = false;
+        let mut is_gate_due = self.plan.method.gates_early;
         self.effort.ended = loop {
             let phase = self.plan.phase_of(self.search.generation() as u64 + 1, is_spent);
             if phase != self.trials.phase {
                 self.search = begin(&mut self.trials, phase)?;
                 self.search.follow(self.course.clone());
             }
-            let used = self.share_used();
-            self.search.price_harm(&mut self.trials, used)?;
             self.search.next_trade_off(&mut self.trials)?;
             self.run_generation()?;
+
+            // What the gate finds halfway steers the other half.
             let end = self.search.end(&mut self.trials)?;
+            let has_converged = end == Some(SearchEnd::Converged);
+            if is_gate_due && (has_converged || (end.is_none() && self.is_halfway())) {
+                is_gate_due = false;
+                if !self.is_time_up(self.plan.gate_trials()) && self.guard_leader()? {
+                    continue;
+                }
+            }
+
             match end.or(self.is_time_up(0).then_some(SearchEnd::Time)) {
                 Some(end) if phase == self.plan.last_phase() => break end,
                 end => is_spent |= matches!(end, Some(SearchEnd::Trials | SearchEnd::Time)),
             }
         };
-        self.search.price_harm(&mut self.trials, 1.0)?;
-        self.search.use_equal_weights(&mut self.trials)?;
-        self.leaders = vec![self.search.leader().clone()];
-        Ok(())
+        Ok(self.search.use_equal_weights(&mut self.trials)?)
     }
 
-    /// The share of the trials or of the time that the generations have used.
-    fn share_used(&self) -> f64 {
-        let of_trials = self.trials.count() as f64 / self.plan.search_trials as f64;
-        // Choice and verdict take about half of a time limit.
-        let spent = self.surroundings.began.elapsed();
-        let of_time = self.surroundings.time.map_or(0.0, |time| 2.0 * spent.div_duration_f64(time));
-        of_trials.max(of_time)
+    fn is_halfway(&self) -> bool {
+        2 * self.search.trials_used(&self.trials) >= self.plan.search_trials
     }
 
-    pub(super) fn run_generation(&mut self) -> Result<(), SearchError> {
+    fn run_generation(&mut self) -> Result<(), SearchError> {
         self.show_generation();
         self.search.run_generation(&mut self.trials)?;
         self.record()
     }
 
-    fn record(&mut self) -> Result<(), SearchError> {
+    pub(super) fn record(&mut self) -> Result<(), SearchError> {
         self.course = self.search.course(&self.trials);
         self.effort.generations = self.search.generation();
         self.effort.candidates = self.course.candidates.len() - 1;

@@ -2,12 +2,10 @@
 //!
 //! | stage | module | seeds | job |
 //! |---|---|---|---|
-//! | evolve | `generations`, `evolve` | search | breeds and races candidates |
-//! | extend leader | `survivors` | validation | adds broad changes to the leader of a scaled model |
-//! | harden | `harden`, `attack` | search | attacks the leader, and answers its weaknesses |
-//! | choose or race | `choice`, `survivors` | validation | finds the winner and its fewest changes |
+//! | evolve | `generations`, `evolve` | search | breeds and races candidates; shows the leader to the gate halfway |
+//! | choose | `choice`, `survivors` | validation | finds the winner and its fewest changes |
 //! | front | `front` | validation | the Pareto front |
-//! | guard | `guard` | its own | looks for harm, and repairs or drops what causes it |
+//! | guard | `guard`, `attack` | its own | the gate: looks for harm, and has what causes it repaired |
 //! | confirm | `confirm`, `verdict` | held out | compares the winner with the baseline |
 //! | offer replicas | `second_replicas` | both | a second answer for an import with single replicas |
 //! | explain | `explain` | all | shares, evidence, curves and advice; makes the result |
@@ -26,7 +24,6 @@ pub(crate) mod explain;
 pub(crate) mod front;
 pub(crate) mod generations;
 pub(crate) mod guard;
-mod harden;
 pub(crate) mod second_replicas;
 mod survivors;
 pub(crate) mod verdict;
@@ -130,8 +127,6 @@ pub(crate) struct Run<'a> {
     /// The generations as the tables have them.
     pub(crate) course: Course,
     pub(crate) effort: Effort,
-    /// The best candidate so far, and then the steps that have led to it.
-    leaders: Vec<Changes>,
     /// All that was rated on the validation seeds, the winner first.
     pub(crate) finalists: Vec<Rated>,
     /// The points that a user can pick, the chosen one first.
@@ -165,7 +160,6 @@ impl<'a> Run<'a> {
                 trials: 0,
                 earlier_verdicts: 0,
             },
-            leaders: Vec::new(),
             finalists: Vec::new(),
             front: Vec::new(),
             confirmation: None,
@@ -180,10 +174,7 @@ impl<'a> Run<'a> {
         for stage in stages {
             match stage {
                 Stage::Evolve => self.evolve()?,
-                Stage::ExtendLeader => self.extend_leader()?,
-                Stage::Harden => self.harden()?,
                 Stage::Choose => self.choose()?,
-                Stage::Race => self.race()?,
                 Stage::Front => self.find_front()?,
                 Stage::Guard => self.guard()?,
                 Stage::Confirm => self.confirm()?,

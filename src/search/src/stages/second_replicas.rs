@@ -12,6 +12,7 @@ use super::{Phase, Run};
 use crate::genes::space::Changes;
 use crate::plan::SearchError;
 use crate::plan::seeds::Sample;
+use crate::plan::tolerance::Evidence;
 use crate::rating::scoring::Scoring;
 use crate::rating::{Rated, rank, rate_one};
 
@@ -125,8 +126,9 @@ impl Run<'_> {
         let stack = plan.space.apply(changes);
         let mut confirmation = hearing.compare(&stack)?;
         let setbacks = Vec::from_iter(hearing.judge(&stack)?.iter().flat_map(Judged::setbacks));
-        let tolerance = plan.method.tolerance.elsewhere();
-        let objection = setbacks.iter().find(|setback| !tolerance.allows(setback)).cloned();
+        let tolerance = plan.method.tolerance;
+        let objection =
+            setbacks.iter().find(|setback| !tolerance.allows(setback, Evidence::Other)).cloned();
         confirmation.conclude(setbacks, objection);
         let services = &plan.space.scenario.services;
         let internal = plan.inputs().scenario().services.iter().filter(|service| !service.external);

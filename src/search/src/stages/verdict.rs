@@ -11,6 +11,7 @@ use hms_study::outcomes::{Cases, Judged, Setback, Size, Table};
 use serde::{Deserialize, Serialize};
 
 use super::answer::family::{Family, error_rates};
+use crate::campaign::settings::HELD_OUT_SEEDS;
 use crate::goals::figures::Figures;
 use crate::goals::limits::Constraint;
 use crate::goals::objective::Objective;
@@ -175,7 +176,13 @@ impl Hearing<'_> {
         let criteria = self.criteria;
         let mut comparisons = Vec::new();
         for (condition, seeds) in self.sample.batches() {
-            comparisons.push(self.compare_in(stack, condition, seeds)?);
+            let mut comparison = self.compare_in(stack, condition, seeds)?;
+            // Among a few seeds, one run with a rare event is enough to exceed a limit.
+            if !comparison.violated.is_empty() && self.size == Size::Whole {
+                let more = seeds.len().max(HELD_OUT_SEEDS).min(self.sample.scenario.len());
+                comparison = self.compare_in(stack, condition, &self.sample.scenario[..more])?;
+            }
+            comparisons.push(comparison);
         }
         let seeds = self.sample.scenario;
         let mut before = self.figures(None, (Condition::Scenario, seeds))?;

@@ -67,21 +67,6 @@ impl Impact {
         self.entries.iter().all(|entry| entry.late_error_rate > COLLAPSED)
     }
 
-    /// The rise of the error rate over another run of the same case, less what is tolerated: the
-    /// threshold for *worse*, or the noise if that is larger. It is a mean over the entries.
-    pub fn errors_beyond(&self, other: &Impact) -> f64 {
-        let mut sum = 0.0;
-        for (before, after) in other.entries.iter().zip(&self.entries) {
-            let worse = Figure::Errors.worse_from(Occasion::Fault, before.error_rate);
-            // Two standard deviations of the difference between two Poisson counts.
-            let chance =
-                2.0 * ((before.error_rate + after.error_rate) / after.requests.max(1.0)).sqrt();
-            let allowed = worse.max(chance);
-            sum += (after.error_rate - before.error_rate - allowed).max(0.0);
-        }
-        sum / self.entries.len().max(1) as f64
-    }
-
     /// The most serious figure in which this one run does harm, compared with another of the same
     /// case. Unless it is a collapse, that is only a suspicion.
     pub fn harm_unlike(&self, other: &Impact) -> Option<Figure> {
@@ -125,7 +110,7 @@ pub enum Occasion {
 pub enum Severity {
     /// It fails a review, and a search shows it.
     Worse,
-    /// A search does not recommend it.
+    /// It also keeps a search from recommending it, whatever the faults are.
     Harm,
 }
 
@@ -379,12 +364,6 @@ impl Paired {
     /// The probability of such a rise if there were none, one-sided.
     pub fn p(&self, rise: &Rise) -> f64 {
         p_above(&self.rises(rise.figure, rise.entry))
-    }
-
-    /// A measure for searches: the errors beyond what is worse, plus the share of new collapses.
-    pub fn excess(&self) -> f64 {
-        let errors = self.worst(Figure::Errors);
-        (errors.by - errors.worse_from).max(0.0) + self.worst(Figure::Collapse).by.max(0.0)
     }
 }
 

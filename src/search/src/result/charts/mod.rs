@@ -20,7 +20,6 @@ use super::folder::{History, read_recovery};
 use super::verdict_tables::{BASELINE, OPTIMIZED, VALIDATION};
 use crate::goals::objective::Objective;
 use crate::rating::recovery::Faults;
-use crate::stages::evolve::variation::CHANGES_MAX;
 use crate::storage::no_recommendation::NoRecommendation;
 use crate::storage::tables::{CURVES, GENERATIONS, VERDICT};
 
@@ -91,8 +90,8 @@ impl Charts {
     }
 }
 
-/// The most changes whose curves get a file. A second answer of the guided search can have so many.
-const CURVES_MAX: usize = CHANGES_MAX + 1;
+/// The most changes that get a curve.
+pub(crate) const CURVES_MAX: usize = 7;
 
 /// The names of all charts that a search can have.
 pub(super) fn names() -> Vec<String> {

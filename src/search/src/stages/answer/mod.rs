@@ -8,6 +8,7 @@ pub(crate) mod study;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use hms_machine::sort::SharedSort;
 use hms_settings::System;
 use hms_study::outcomes::Setback;
 use hms_study::units::{percent, time_text};
@@ -16,7 +17,7 @@ use serde_json::json;
 
 use self::sentences::{KEEP, describe, two_decimals, whole};
 use self::study::Study;
-use super::attack::StressTest;
+use super::attack::{StressFinding, StressTest};
 use super::evolve::SearchEnd;
 use super::explain::curves::OnSearchSeeds;
 use super::front::Point;
@@ -32,6 +33,9 @@ use crate::rating::recovery::Recovery;
 
 /// Wasted work that exceeds the error rate by this much looks like a mistake, and gets a note.
 const WASTE_SURPRISING: f64 = 0.25;
+/// The least rise of an error rate, and of a time to restore service in seconds, that is a price.
+const ERRORS_SHOWN: f64 = 0.001;
+const DELAY_SHOWN: f64 = 0.05;
 
 /// The result of a search.
 #[derive(Clone, Debug)]
@@ -322,10 +326,57 @@ impl SearchResult {
         by_fault.chain(others.map(row)).collect()
     }
 
+    /// The price of the changes: the faults under which users fare worse, the greatest rise first.
+    /// What a warning says is left out.
+    pub fn prices(&self) -> Vec<String> {
+        let mut rises = Vec::new();
+        for kind in self.confirmation.family.iter().flat_map(|family| &family.by_fault) {
+            let [before, after] = [kind.baseline, kind.optimized].map(percent);
+            let text = format!("When {}: error rate {before} → {after}.", kind.fault);
+            rises.push((kind.optimized - kind.baseline, text));
+        }
+        for Comparison { condition, baseline, optimized, .. } in &self.confirmation.comparisons[1..]
+        {
+            let [before, after] = [baseline.error_rate, optimized.error_rate].map(percent);
+            let text = format!("Error rate {}: {before} → {after}.", condition.phrase());
+            rises.push((optimized.error_rate - baseline.error_rate, text));
+        }
+        rises.retain(|(rise, _)| *rise >= ERRORS_SHOWN);
+        rises.shared_sort_by(|(first, _), (second, _)| second.total_cmp(first));
+
+        let under_stress = self.stress.iter().flat_map(|stress| &stress.cases);
+        let is_told = |setback: &Setback| self.confirmation.setbacks.contains(setback);
+        let under_stress = under_stress
+            .filter(|finding| finding.setback.as_ref().is_some_and(|setback| !is_told(setback)));
+        let mut prices: Vec<String> = under_stress.map(StressFinding::sentence).collect();
+        prices.extend(rises.into_iter().map(|(_, text)| text));
+        prices.extend(self.slower_recoveries());
+        prices
+    }
+
+    /// The scenario's own kinds of fault after which service is restored later.
+    fn slower_recoveries(&self) -> Vec<String> {
+        let Recovery { baseline, optimized } = &self.recovery;
+        let mut sentences = Vec::new();
+        for (kind, _) in
+            baseline.phases().into_iter().filter(|_| self.confirmation.family.is_none())
+        {
+            let times =
+                baseline.mean_time_to_restore(&kind).zip(optimized.mean_time_to_restore(&kind));
+            if let Some((before, after)) =
+                times.filter(|(before, after)| after - before >= DELAY_SHOWN)
+            {
+                let [before, after] = [before, after].map(time_text);
+                sentences
+                    .push(format!("Mean time to restore service ({kind}): {before} → {after}."));
+            }
+        }
+        sentences
+    }
+
     /// What to know and to do besides the changes: headings, each with its sentences.
     pub fn further_advice(&self) -> Vec<(String, Vec<String>)> {
-        let mut sections =
-            Vec::from_iter(self.second_answers().filter_map(|point| self.second_answer(point)));
+        let mut sections = self.offers();
         let dropped = |dropped: &Dropped| {
             format!("{}. Worse {}.", dropped.changes.join("; "), dropped.setback.text())
         };
@@ -347,6 +398,11 @@ impl SearchResult {
         }
         sections.retain(|(_, sentences)| !sentences.is_empty());
         sections
+    }
+
+    /// The [`SearchResult::second_answers`]: headings, each with its sentences.
+    pub fn offers(&self) -> Vec<(String, Vec<String>)> {
+        self.second_answers().filter_map(|point| self.second_answer(point)).collect()
     }
 
     /// A point that is only offered, as a heading and its sentences.

@@ -38,7 +38,7 @@ pub(crate) struct Entry {
 #[derive(Clone, Debug)]
 pub(crate) struct Step {
     pub(crate) phase: usize,
-    /// Trials so far, and those that racing has saved.
+    /// Trials of the generations so far, and those that racing has saved.
     pub(crate) trials: u64,
     pub(crate) saved: u64,
     /// Candidates so far.
@@ -84,7 +84,7 @@ impl Search<'_> {
         };
         self.steps.push(Step {
             phase: trials.phase,
-            trials: trials.count(),
+            trials: self.trials_used(trials),
             saved: self.saved,
             candidates: self.history.len(),
             best,
@@ -96,7 +96,7 @@ impl Search<'_> {
             loss: figures.iter().map(|of_leader| self.scoring.loss(of_leader)).fold(0.0, f64::max),
             learned: match &self.strategy {
                 Strategy::Dense(dense) => dense.algorithm.learned(),
-                Strategy::Guided(_) => Learned::default(),
+                Strategy::Genetic(_) => Learned::default(),
             },
         });
     }

@@ -8,7 +8,6 @@ use hms_evolve::algorithms::{Algorithm, Origin};
 use hms_evolve::genome::record::{Domain, Scale};
 use hms_evolve::genome::{self, Record};
 use hms_evolve::scores::Measured;
-use hms_inputs::parameters::number;
 use hms_stack::Value;
 
 use super::algorithm::{Design, SearchAlgorithm, design, operator_name};
@@ -30,11 +29,9 @@ struct Axis {
 
 impl Axis {
     fn of(gene: &Gene) -> Axis {
-        // A limit that is not set acts like a very high one.
-        let today = gene.baseline.and_then(number).unwrap_or(f64::INFINITY);
         Axis {
             levels: gene.values.len() + 1,
-            baseline: gene.values.iter().filter(|value| number(**value) < Some(today)).count(),
+            baseline: gene.values_below_baseline(),
             is_ordered: !matches!(gene.values[0], Value::Switch(_) | Value::Choice(_)),
         }
     }
@@ -64,7 +61,7 @@ pub(super) struct Dense<'a> {
     pub(super) algorithm: SearchAlgorithm,
     space: &'a Space,
     axes: Vec<Axis>,
-    pub(super) rng: Rng,
+    rng: Rng,
 }
 
 impl<'a> Dense<'a> {

@@ -1,12 +1,9 @@
 //! The generations of a search: an algorithm of `hms_evolve` proposes lists of changes, which `race`.
 //!
-//! The population holds the leader, those that led before it, and an infeasible candidate that
-//! would lead. All of them have run the same seeds.
-//!
-//! One generation, [`Search::run_generation`], has four steps. `blame` finds where the leader
-//! fails. `starts`, `variation` and `offspring` make children that might cure that. `race` (over
-//! episodes with `screening`) drops most of them after a few seeds. If none of the rest beats the
-//! leader, the population runs more seeds.
+//! The default is the genetic algorithm [`OptimalMixing`]. `remedies` tells it which mutations there
+//! are, and `blame` which of them might cure the leader's failures. A child that gains but is not
+//! feasible goes to `repair`. All members of the population have run the same cases, and a
+//! generation without a new leader adds some.
 //!
 //! The constants of these modules are chosen by hand, unless one says otherwise. Run `hms bench
 //! search` before and after you change one; `docs/search-benchmark.md` has the figures to beat.
@@ -18,38 +15,37 @@ mod dense;
 mod offspring;
 mod presets;
 mod race;
-mod screening;
-mod starts;
+mod remedies;
+pub(crate) mod repair;
 mod trade_offs;
-pub(crate) mod variation;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use course::{Course, Step};
 use dense::Dense;
 use hms_evolve::Rng;
-use hms_evolve::algorithms::Guided;
-use hms_evolve::algorithms::guided::survivors;
-use hms_evolve::genome::ChangeLists;
+use hms_evolve::algorithms::mixing::{OptimalMixing, POPULATION};
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
+use hms_scenario::model::EpisodeKind;
 use hms_study::outcomes::Stopped;
 use offspring::Strategy;
 use trade_offs::TradeOff;
 
 use self::blame::Blame;
-use self::variation::{CHANGES_MAX, Variation, next_values, other_values, with_wide_timeouts};
+use self::remedies::SystemRemedies;
+use self::repair::{Hurdle, Mending};
+use crate::genes::rules::Rule;
 use crate::genes::space::{Changes, Space, without_each};
 use crate::plan::SearchPlan;
+use crate::plan::budget::FINALISTS;
 use crate::plan::conditions::Condition;
-use crate::plan::method::{HARM_PRICE, Part, Patience, Proposal};
+use crate::plan::method::{Part, Patience};
 use crate::plan::seeds::Sample;
 use crate::rating::scoring::Scoring;
 use crate::rating::trials::{BASELINE, Trials};
-use crate::rating::{Rated, rate};
+use crate::rating::{Rated, rate, rate_one};
 
-/// Children that enter the second round of a race, and children that may challenge the leader.
-const SECOND_ROUND: usize = 5;
-const CHALLENGERS: usize = 3;
 /// The seeds that a generation without a new leader adds.
 const SEEDS_ADDED: usize = 2;
 /// The search has converged after this many trials without a new leader.
@@ -94,7 +90,20 @@ pub(crate) struct Search<'a> {
     /// All search seeds. The population has run the first `active` of them.
     pub(crate) seeds: &'a [Seed],
     active: usize,
+    /// The kind of episode that each seed draws.
+    kinds: BTreeMap<Seed, Option<EpisodeKind>>,
     strategy: Strategy<'a>,
+    remedies: SystemRemedies<'a>,
+    /// The random stream of the races.
+    rng: Rng,
+    /// The parent of each child in its last race.
+    parents: BTreeMap<Changes, Changes>,
+    /// For a remedy and a seed, the greatest difference that the remedy has made there.
+    effects: BTreeMap<(usize, Seed), f64>,
+    /// The remedies that were to blame at a hurdle.
+    suspicions: BTreeSet<(usize, Hurdle)>,
+    /// The trials between generations, such as the gate's. They come on top of the budget.
+    gate_trials: u64,
     /// The candidates whose results the algorithm waits for, with their ids there.
     pending: Vec<(u64, Changes)>,
     /// The weighted sums of the objectives.
@@ -103,7 +112,7 @@ pub(crate) struct Search<'a> {
     trade_off: usize,
     /// Candidates that the next generation tries before any others.
     queued: Vec<Changes>,
-    /// Rated on the same seeds, the best first. The first is feasible, since the baseline is.
+    /// The best feasible candidates on the same seeds, in their order. The baseline is feasible.
     pub(crate) population: Vec<Rated>,
     pub(crate) history: Vec<Tried>,
     positions: BTreeMap<Changes, usize>,
@@ -139,17 +148,23 @@ impl<'a> Search<'a> {
         let space = &plan.space;
         let rng = Rng::new(plan.seed.derive("evolve/variation", trials.phase as u64), 0);
         let objectives = scoring.weights.len();
-        let strategy = if !settings.is_guided() {
-            Strategy::Dense(Box::new(Dense::new(plan, objectives, rng)))
+        let calm = trials.readings(BASELINE, Condition::NoFaults).pop();
+        let remedies = SystemRemedies::new(space, calm);
+        let strategy = if settings.is_guided() {
+            let mutants = settings.population;
+            let crossovers = if plan.method.has(Part::Crossover) { mutants } else { 0 };
+            Strategy::Genetic(Box::new(OptimalMixing::new(
+                remedies.clone(),
+                mutants,
+                crossovers,
+                rng,
+            )))
         } else {
-            let calm = trials.readings(BASELINE, Condition::NoFaults).pop();
-            let mut variation = Variation::new(plan, calm);
-            let readings = trials.readings(BASELINE, Condition::Scenario);
-            variation.blame(&Blame::new(&space.scenario, &readings, &scoring));
-            let values = space.genes.iter().map(|gene| gene.values.len()).collect();
-            let lists = ChangeLists::new(values, CHANGES_MAX).expect("the genes have values");
-            Strategy::Guided(Box::new(Guided::new(lists, variation, settings.population, rng)))
+            Strategy::Dense(Box::new(Dense::new(plan, objectives, rng)))
         };
+
+        let kind_of =
+            |seed: &Seed| (*seed, space.scenario.episode(*seed).map(|episode| episode.kind));
         let mut search = Search {
             space,
             scoring,
@@ -160,7 +175,14 @@ impl<'a> Search<'a> {
             saved: 0,
             preset: None,
             earlier: Course::default(),
+            kinds: seeds.iter().map(kind_of).collect(),
             strategy,
+            remedies,
+            rng: Rng::new(plan.seed.derive("evolve/race", trials.phase as u64), 0),
+            parents: BTreeMap::new(),
+            effects: BTreeMap::new(),
+            suspicions: BTreeSet::new(),
+            gate_trials: 0,
             pending: Vec::new(),
             trade_offs: trade_offs::all(objectives),
             trade_off: 0,
@@ -170,7 +192,7 @@ impl<'a> Search<'a> {
                 gain: 0.0,
                 score: 0.0,
                 violation: 0.0,
-                violated_in: None,
+                obstacle: None,
             }],
             history: Vec::new(),
             positions: BTreeMap::new(),
@@ -179,9 +201,47 @@ impl<'a> Search<'a> {
             blamed: None,
         };
         search.remember(Changes::new(), [None, None], "baseline");
+        search.share_population();
         search.start_from_presets(trials)?;
         search.record_step(trials);
         Ok(search)
+    }
+
+    /// Races the rules by hand as a small generation of their own, so that the best of them leads
+    /// early. Returns whether there was any. A warm start has beaten them already.
+    pub(crate) fn try_rules(&mut self, trials: &mut Trials<'_>) -> Result<bool, Stopped> {
+        let is_genetic = self.strategy.genetic().is_some();
+        if !is_genetic || !self.plan.method.has(Part::Starts) || !self.plan.start.is_empty() {
+            return Ok(false);
+        }
+
+        let calm = trials.readings(BASELINE, Condition::NoFaults).pop();
+        let mut rules = BTreeSet::from(Rule::ALL.map(|rule| rule.changes(self.space, calm)));
+        rules.remove(BASELINE);
+        if rules.is_empty() {
+            return Ok(false);
+        }
+        self.adopt(trials, &Vec::from_iter(rules))?;
+        Ok(true)
+    }
+
+    /// Races valid candidates that come from elsewhere, as a generation of their own.
+    pub(crate) fn adopt(
+        &mut self,
+        trials: &mut Trials<'_>,
+        candidates: &[Changes],
+    ) -> Result<(), Stopped> {
+        for changes in candidates {
+            self.remember(changes.clone(), [Some(0), None], "reuse");
+            self.parents.insert(changes.clone(), Changes::new());
+        }
+        self.update_blame(trials);
+        self.race_and_repair(trials, candidates)?;
+
+        self.last_progress = self.trials_used(trials);
+        self.share_population();
+        self.record_step(trials);
+        Ok(())
     }
 
     /// Has these candidates tried in the next generation.
@@ -211,9 +271,43 @@ impl<'a> Search<'a> {
         &self.seeds[..self.active]
     }
 
+    /// The seeds on which the winner is chosen and pruned. A remedy for a rare fault is not needless
+    /// because the validation seeds lack that fault, so the search seeds count too. Its episodes are
+    /// enough by themselves.
+    pub(crate) fn choice_seeds(&self) -> Vec<Seed> {
+        let validation = &self.plan.seeds.validation[..];
+        if !self.plan.method.chooses_on_search_seeds {
+            validation.to_vec()
+        } else if self.space.scenario.episodes.is_some() {
+            self.active_seeds().to_vec()
+        } else {
+            [validation, self.active_seeds()].concat()
+        }
+    }
+
     /// The best candidate so far.
     pub(crate) fn leader(&self) -> &Changes {
         &self.population[0].changes
+    }
+
+    /// The best members that are worth their price.
+    pub(crate) fn finalists(&self) -> Vec<Changes> {
+        let promising = self.population.iter().filter(|member| member.score > 0.0);
+        promising.take(FINALISTS).map(|member| member.changes.clone()).collect()
+    }
+
+    fn member(&self, changes: &Changes) -> Option<&Rated> {
+        self.population.iter().find(|member| member.changes == *changes)
+    }
+
+    /// The trials so far that count towards the budget.
+    pub(crate) fn trials_used(&self, trials: &Trials<'_>) -> u64 {
+        trials.count() - self.gate_trials
+    }
+
+    /// Leaves the trials since the last generation out of the budget.
+    pub(crate) fn resume(&mut self, trials: &Trials<'_>) {
+        self.gate_trials = trials.count() - self.steps.last().map_or(0, |step| step.trials);
     }
 
     /// The generations that are complete, in all phases.
@@ -228,17 +322,18 @@ impl<'a> Search<'a> {
     /// Why the search ends after this generation; `None` if it goes on.
     pub(crate) fn end(&self, trials: &mut Trials<'_>) -> Result<Option<SearchEnd>, Stopped> {
         let SearchPlan { settings, method, search_trials, .. } = self.plan;
+        let used = self.trials_used(trials);
         let has_converged = match method.patience {
             Patience::Generations(most) => {
                 self.is_exhausted() || most.is_some_and(|most| self.stalled >= most)
             }
-            Patience::Trials => self.has_converged(2 * trials.count() < *search_trials),
+            Patience::Trials => self.has_converged(2 * used < *search_trials),
         };
         let ends = [
             (self.has_met_target(trials)?, SearchEnd::Target),
             (!self.has_generations_left(), SearchEnd::Generations),
             (has_converged, SearchEnd::Converged),
-            (settings.trials.is_some_and(|most| trials.count() >= most), SearchEnd::Trials),
+            (settings.trials.is_some_and(|most| used >= most), SearchEnd::Trials),
         ];
         Ok(ends.into_iter().find_map(|(holds, end)| holds.then_some(end)))
     }
@@ -264,13 +359,11 @@ impl<'a> Search<'a> {
         Ok(true)
     }
 
-    /// Whether the last generation has found no candidate that was not tried before.
+    /// Whether the last generation has found no trial that was not run before.
     pub(crate) fn is_exhausted(&self) -> bool {
         // Each objective gets a turn first.
         let before = self.steps.iter().nth_back(self.scoring.weights.len());
-        before
-            .zip(self.steps.last())
-            .is_some_and(|(before, last)| before.candidates == last.candidates)
+        before.zip(self.steps.last()).is_some_and(|(before, last)| before.trials == last.trials)
     }
 
     /// Whether the search has waited long enough for a new leader. It `is_early` while less than
@@ -287,29 +380,39 @@ impl<'a> Search<'a> {
 
     /// Makes offspring, races them, and updates the population.
     pub(crate) fn run_generation(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
+        let leader = self.leader().clone();
         self.update_blame(trials);
-        self.propose(trials);
+
+        // The genetic algorithm waits for the result of each crossover before it makes the next.
+        let began = self.strategy.generation();
         let mut left = self.plan.settings.population;
-        let mut has_new_leader = false;
         loop {
+            let first_new = self.history.len();
             let offspring = self.ask_with_restarts(trials, left);
-            has_new_leader |= self.race(trials, &offspring)?;
+            self.race_and_repair(trials, &offspring)?;
+            self.share_population();
             for (id, changes) in std::mem::take(&mut self.pending) {
                 self.tell(trials, id, &changes);
             }
-            self.saved += self.trials_skipped(trials, &offspring);
+            self.saved += self.trials_skipped(trials, first_new);
+
             left = left.saturating_sub(offspring.len());
-            // An algorithm for vectors may wait for results before it proposes the rest.
-            let asks_again = self.plan.method.restarts > 0 && self.strategy.guided().is_none();
-            if left == 0 || offspring.is_empty() || !asks_again {
+            let is_complete = match self.strategy {
+                Strategy::Genetic(_) => self.strategy.generation() != began,
+                Strategy::Dense(_) => {
+                    left == 0 || offspring.is_empty() || self.plan.method.restarts == 0
+                }
+            };
+            if is_complete {
                 break;
             }
         }
-        self.share_population();
+
+        let has_new_leader = *self.leader() != leader;
         self.stalled = if has_new_leader { 0 } else { self.stalled + 1 };
         self.end_turn(has_new_leader);
         if has_new_leader {
-            self.last_progress = trials.count();
+            self.last_progress = self.trials_used(trials);
         } else {
             self.add_seeds(trials)?;
         }
@@ -332,37 +435,14 @@ impl<'a> Search<'a> {
         offspring
     }
 
-    /// The trials that the race has saved by dropping children before they ran all active seeds.
-    fn trials_skipped(&self, trials: &Trials<'_>, offspring: &[Changes]) -> u64 {
+    /// The trials that the race has saved on the candidates from a position of the history on.
+    fn trials_skipped(&self, trials: &Trials<'_>, first: usize) -> u64 {
         let mut seeds_skipped = 0;
-        for child in offspring {
-            seeds_skipped += self.active - trials.seeds_run(child, self.active_seeds()).len();
+        for tried in &self.history[first..] {
+            seeds_skipped +=
+                self.active - trials.seeds_run(&tried.changes, self.active_seeds()).len();
         }
         (seeds_skipped * self.plan.scenarios().len()) as u64
-    }
-
-    /// Queues the plan's [`Proposal`]s for the leader. Candidates that were tried before do not run
-    /// again.
-    fn propose(&mut self, trials: &Trials<'_>) {
-        let Strategy::Guided(guided) = &mut self.strategy else { return };
-        let variation = guided.guide_mut();
-        let method = &self.plan.method;
-        let leader = &self.population[0].changes;
-        for proposal in method.proposals {
-            self.queued.extend(match proposal {
-                Proposal::Known if method.has(Part::Starts) => starts::known(
-                    trials,
-                    variation,
-                    &self.history,
-                    leader,
-                    &self.seeds[..self.active],
-                ),
-                Proposal::Known => Vec::new(),
-                Proposal::Widened => variation.widened(leader),
-                Proposal::Broad => variation.broad_changes(leader),
-                Proposal::WideTimeouts => with_wide_timeouts(self.space, leader),
-            });
-        }
     }
 
     /// Has the population run more seeds, unless the baseline fails on one of them.
@@ -380,31 +460,13 @@ impl<'a> Search<'a> {
         self.active = seeds.len();
         let leader = self.leader().clone();
         self.rate_population(trials)?;
-        let is_feasible = |member: &Rated| member.changes == leader && member.is_feasible();
-        if self.population.iter().any(is_feasible) {
-            return Ok(());
-        }
-        self.fall_back(trials, &leader)
-    }
 
-    /// Finds a successor for a leader that breaks a limit on new seeds. The rest of the population
-    /// often shares the guilty change, and no algorithm proposes an earlier candidate again.
-    fn fall_back(&mut self, trials: &mut Trials<'_>, leader: &Changes) -> Result<(), Stopped> {
-        self.queue([without_each(leader), other_values(self.space, leader)].concat());
-        let mut earlier = Vec::from_iter(self.steps.iter().map(|step| step.leader.clone()));
-        earlier.dedup();
-        for changes in earlier.into_iter().rev() {
-            if changes != *leader && self.population.iter().all(|member| member.changes != changes)
-            {
-                let rated = rate(trials, &self.scoring, &[changes], self.full_sample())?;
-                let is_feasible = rated[0].is_feasible();
-                self.select_population(rated);
-                if is_feasible {
-                    break;
-                }
-            }
+        // The rest of the population often shares what makes the leader fail on new seeds.
+        let rated = rate_one(trials, &self.scoring, &leader, self.full_sample())?;
+        if !rated.is_feasible() {
+            self.repair(trials, rated, Mending::SoftenOrDrop)?;
+            self.share_population();
         }
-        self.share_population();
         Ok(())
     }
 
@@ -416,31 +478,20 @@ impl<'a> Search<'a> {
         self.plan.seeds.of_other_conditions()
     }
 
-    /// Ranks the population anew after the leader's weaknesses got a price, and queues the leader
-    /// without each change and with milder values. Most often a single change is to blame.
-    pub(crate) fn reconsider(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
-        let leader = &self.population[0].changes;
-        self.queued = [without_each(leader), other_values(self.space, leader)].concat();
-        self.blamed = None;
-        self.rate_population(trials)
-    }
-
-    /// Sets the price of harm for the share of the budget that is `used`. If the price changes, it
-    /// ranks the population anew and queues the leader's neighbors.
-    pub(crate) fn price_harm(&mut self, trials: &mut Trials<'_>, used: f64) -> Result<(), Stopped> {
-        let step = self.plan.method.harm_prices.iter().rfind(|step| step.from_share <= used);
-        let price = step.map_or(HARM_PRICE, |step| step.price);
-        if price == self.scoring.harm_price {
-            return Ok(());
+    /// Keeps only the members that `keep` selects, and the baseline.
+    fn retain(
+        &mut self,
+        trials: &mut Trials<'_>,
+        keep: impl Fn(&Changes) -> bool,
+    ) -> Result<(), Stopped> {
+        self.population.retain(|member| keep(&member.changes));
+        for trade_off in self.trade_offs.iter_mut().filter(|trade_off| !keep(&trade_off.leader)) {
+            trade_off.leader.clear();
         }
-        self.scoring.harm_price = price;
-        self.last_progress = trials.count();
-        let leader = &self.population[0].changes;
-        self.queue([without_each(leader), next_values(self.space, leader)].concat());
         self.rate_population(trials)
     }
 
-    /// Ranks the population anew, after the seeds or the scoring have changed.
+    /// Ranks the population anew, after the seeds, the hazards or the scoring have changed.
     fn rate_population(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
         let mut members: Vec<Changes> =
             self.population.drain(..).map(|member| member.changes).collect();
@@ -456,36 +507,34 @@ impl<'a> Search<'a> {
         Ok(())
     }
 
-    /// Keeps the best of the population and of the offspring that have survived the race.
+    /// Keeps the best feasible ones of the population and of some new members.
     fn select_population(&mut self, mut members: Vec<Rated>) {
-        members.append(&mut self.population);
-        self.population =
-            survivors(members, |member| (-member.score, member.violation, &member.changes));
+        members.retain(|new| new.is_feasible() && self.member(&new.changes).is_none());
+        self.population.append(&mut members);
+        self.population.shared_sort_by(Rated::order);
+        self.population.truncate(POPULATION);
         self.trade_offs[self.trade_off].leader.clone_from(&self.population[0].changes);
     }
 
-    /// Directs the variation to the failures of the best candidate.
+    /// Directs the mutations to the failures of the leader.
     fn update_blame(&mut self, trials: &Trials<'_>) {
-        let best = &self.population[0].changes;
-        if self.blamed.as_ref() != Some(best) {
-            let mut readings = trials.readings(best, Condition::Scenario);
-            for (faults, _) in &self.scoring.weaknesses {
-                readings.extend(trials.readings(best, faults));
-            }
-            if let Some(guided) = self.strategy.guided() {
-                guided.guide_mut().blame(&Blame::new(
-                    &self.space.scenario,
-                    &readings,
-                    &self.scoring,
-                ));
-            }
-            self.blamed = Some(best.clone());
+        let leader = &self.population[0].changes;
+        if self.blamed.as_ref() == Some(leader) {
+            return;
         }
+
+        let readings = trials.readings(leader, Condition::Scenario);
+        let blame = Blame::new(&self.space.scenario, &readings, &self.scoring);
+        self.remedies.blame(&blame);
+        if let Some(genetic) = self.strategy.genetic() {
+            genetic.remedies_mut().blame(&blame);
+        }
+        self.blamed = Some(leader.clone());
     }
 }
 
 /// Some changes together, without each one, and each one alone.
-fn with_parts(changes: &Changes) -> Vec<Changes> {
+pub(crate) fn with_parts(changes: &Changes) -> Vec<Changes> {
     let alone = changes.iter().map(|(gene, value)| Changes::from([(*gene, *value)]));
     [changes.clone()].into_iter().chain(without_each(changes)).chain(alone).collect()
 }

@@ -1,13 +1,12 @@
 //! Asks the algorithm for the candidates of a generation, and tells it their results.
 
-use hms_evolve::Rng;
-use hms_evolve::algorithms::guided::OPERATORS;
-use hms_evolve::algorithms::{Algorithm, Asked, Guided, Origin};
+use hms_evolve::algorithms::mixing::{OPERATORS, OptimalMixing};
+use hms_evolve::algorithms::{Algorithm, Origin};
 use hms_evolve::scores::Measured;
 use hms_machine::Seed;
 
 use super::dense::Dense;
-use super::variation::Variation;
+use super::remedies::SystemRemedies;
 use super::{Search, Tried};
 use crate::genes::space::Changes;
 use crate::plan::conditions::Condition;
@@ -18,65 +17,87 @@ const VECTORS_MAX: usize = 50;
 
 /// The algorithm of a search.
 pub(super) enum Strategy<'a> {
-    Guided(Box<Guided<Variation<'a>>>),
+    Genetic(Box<OptimalMixing<SystemRemedies<'a>>>),
     Dense(Box<Dense<'a>>),
 }
 
 impl<'a> Strategy<'a> {
-    pub(super) fn guided(&mut self) -> Option<&mut Guided<Variation<'a>>> {
+    pub(super) fn genetic(&mut self) -> Option<&mut OptimalMixing<SystemRemedies<'a>>> {
         match self {
-            Strategy::Guided(guided) => Some(guided),
+            Strategy::Genetic(genetic) => Some(genetic),
             Strategy::Dense(_) => None,
         }
     }
 
-    pub(super) fn rng(&mut self) -> &mut Rng {
+    /// The generations that it has completed.
+    pub(super) fn generation(&self) -> u64 {
         match self {
-            Strategy::Guided(guided) => guided.rng_mut(),
-            Strategy::Dense(dense) => &mut dense.rng,
+            Strategy::Genetic(genetic) => genetic.generation(),
+            Strategy::Dense(dense) => dense.algorithm.generation(),
         }
     }
-}
-
-fn owned(asked: Asked<'_, Changes>) -> (u64, Changes, Origin, String) {
-    let operator = OPERATORS[usize::from(asked.origin.applied.operator)];
-    (asked.id, asked.genome.clone(), asked.origin, operator.to_owned())
 }
 
 impl Search<'_> {
-    /// Gives the guided strategy the population as it is rated now. The losses of the other
+    /// Gives the genetic algorithm the population as it is rated now. The losses of the other
     /// algorithms are shares of the baseline's, and stay comparable.
     pub(super) fn share_population(&mut self) {
-        let Some(guided) = self.strategy.guided() else { return };
-        guided.restart(&[]);
-        for member in &self.population {
-            let measured = Measured { objectives: &[-member.score], violation: member.violation };
-            let position = self.positions.get(&member.changes).map(|position| *position as u64);
-            guided.welcome(&member.changes, measured, position);
+        let Some(genetic) = self.strategy.genetic() else { return };
+        genetic.replace_population(self.population.iter().map(|member| {
+            (&member.changes, -member.score, Some(self.positions[&member.changes] as u64))
+        }));
+    }
+
+    /// The next valid candidates. An algorithm for vectors gives up to `count` that are new.
+    pub(super) fn ask(&mut self, trials: &Trials<'_>, count: usize) -> Vec<Changes> {
+        let mut queued = std::mem::take(&mut self.queued);
+        queued.retain(|changes| self.space.is_valid(changes));
+        match self.strategy {
+            Strategy::Genetic(_) => self.ask_genetic(queued),
+            Strategy::Dense(_) => self.ask_dense(trials, queued, count),
         }
     }
 
-    /// Valid candidates that were not tried yet; fewer than `count` if few are left.
-    pub(super) fn ask(&mut self, trials: &Trials<'_>, count: usize) -> Vec<Changes> {
-        let first = self.history.len();
-        let queued = self.queued.len();
-        for changes in std::mem::take(&mut self.queued) {
-            match self.strategy.guided() {
-                Some(guided) => guided.queue(&[changes]),
-                None if self.space.is_valid(&changes) => self.remember(changes, [None; 2], "reuse"),
-                None => {}
+    fn ask_genetic(&mut self, queued: Vec<Changes>) -> Vec<Changes> {
+        let genetic = self.strategy.genetic().expect("the caller has checked");
+        queued.into_iter().for_each(|changes| genetic.queue(changes));
+
+        let mut offspring = Vec::new();
+        while let Some(asked) = self.strategy.genetic().and_then(Algorithm::ask) {
+            let id = asked.id;
+            let changes = asked.genome.clone();
+            let Origin { parents, applied, .. } = asked.origin;
+            self.remember(changes.clone(), parents, OPERATORS[usize::from(applied.operator)]);
+
+            let position = self.positions[&changes] as u64;
+            self.strategy.genetic().expect("it has just asked").known_as(id, position);
+            if let Some(parent) = parents[0] {
+                self.parents.insert(changes.clone(), self.history[parent as usize].changes.clone());
             }
+            if !offspring.contains(&changes) {
+                offspring.push(changes.clone());
+            }
+            self.pending.push((id, changes));
         }
-        for _ in 0..VECTORS_MAX * count + queued {
-            let asked = match &mut self.strategy {
-                Strategy::Guided(guided) => guided.ask().map(owned),
-                Strategy::Dense(_) if self.history.len() >= first + count => None,
-                Strategy::Dense(dense) => dense.ask(),
-            };
+        offspring
+    }
+
+    fn ask_dense(
+        &mut self,
+        trials: &Trials<'_>,
+        queued: Vec<Changes>,
+        count: usize,
+    ) -> Vec<Changes> {
+        let first = self.history.len();
+        for changes in queued {
+            self.remember(changes, [None; 2], "reuse");
+        }
+
+        for _ in 0..VECTORS_MAX * count {
+            let Strategy::Dense(dense) = &mut self.strategy else { break };
+            let asked = if self.history.len() < first + count { dense.ask() } else { None };
             let Some((id, changes, origin, operator)) = asked else { break };
-            let is_known = self.positions.get(&changes).is_some_and(|known| *known < first);
-            self.name_in_history(id, &changes);
-            if is_known || !self.space.is_valid(&changes) {
+            if self.positions.get(&changes).is_some_and(|known| *known < first) {
                 self.tell(trials, id, &changes);
             } else {
                 self.remember(changes.clone(), origin.parents, &operator);
@@ -84,15 +105,6 @@ impl Search<'_> {
             }
         }
         self.history[first..].iter().map(|tried| tried.changes.clone()).collect()
-    }
-
-    /// Tells the guided strategy the position that a candidate has in the history, or is about to
-    /// get.
-    fn name_in_history(&mut self, id: u64, changes: &Changes) {
-        let position = self.positions.get(changes).copied().unwrap_or(self.history.len());
-        if let Some(guided) = self.strategy.guided() {
-            guided.known_as(id, position as u64);
-        }
     }
 
     /// Adds a candidate to the history, unless it is there.
@@ -106,15 +118,21 @@ impl Search<'_> {
         }
     }
 
-    /// Reports the result of a candidate. For the guided strategy, one that has lost its race has
-    /// failed.
+    /// Reports the result of a candidate.
     pub(super) fn tell(&mut self, trials: &Trials<'_>, id: u64, changes: &Changes) {
-        if let Some(guided) = self.strategy.guided() {
-            let rated = self.population.iter().find(|member| member.changes == *changes);
-            let (loss, violation) =
-                rated.map_or((f64::NAN, 0.0), |member| (-member.score, member.violation));
-            return guided.tell(id, Measured { objectives: &[loss], violation });
+        if matches!(self.strategy, Strategy::Genetic(_)) {
+            // One that was stopped early may get another chance, unlike one that has run all cases.
+            let is_finished = trials.seeds_run(changes, self.active_seeds()).len() == self.active;
+            let loss = match self.member(changes) {
+                Some(member) => -member.score,
+                None if is_finished => f64::MAX,
+                None => f64::NAN,
+            };
+            let violation = f64::from(self.member(changes).is_none());
+            let genetic = self.strategy.genetic().expect("it is genetic");
+            return genetic.tell(id, Measured { objectives: &[loss], violation });
         }
+
         let failed = || vec![f64::NAN; self.scoring.weights.len()];
         let losses = self.estimate(trials, changes).unwrap_or_else(failed);
         if let Strategy::Dense(dense) = &mut self.strategy {

@@ -8,12 +8,13 @@ use hms_stack::Configuration;
 use hms_study::outcomes::Stopped;
 
 use super::Search;
-use super::variation::CHANGES_MAX;
 use crate::genes::space::{Changes, Space};
 use crate::rating::trials::Trials;
 
 /// The presets that run more than the first seeds, and give candidates.
 const PRESETS_KEPT: usize = 3;
+/// The most changes of a preset that are tried together. More would hide the few that help.
+const CHANGES_MAX: usize = 6;
 
 impl Search<'_> {
     /// Ranks the presets by constraints and first objective. The best fill half of a generation.
@@ -49,7 +50,7 @@ impl Search<'_> {
     }
 }
 
-/// The genes in which a preset differs: together if a candidate can have so many changes, or else
+/// The genes in which a preset differs: together if they are few, or else
 /// the main ones of each component.
 fn parts_of(space: &Space, preset: &Configuration) -> Vec<Changes> {
     let mut changes = Vec::new();

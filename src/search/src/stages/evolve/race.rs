@@ -1,257 +1,390 @@
-//! The race of a generation, which spends few trials on most children. By default:
+//! The race of some children, which spends few trials on most of them.
 //!
-//! 1. All children run one seed.
-//! 2. The best of those that beat their parent run three seeds.
-//! 3. The best of these challenge the leader one by one, on all seeds and in the other conditions.
+//! Each child meets its parent in the few cases in which they are most likely to differ. Those that
+//! are ahead go on to three times as many, and the best of these run all cases. A child that beats
+//! its parent there by more than the noise, and passes the gate's known cases, joins the population.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use hms_evolve::algorithms::mixing::Remedies;
 use hms_evolve::proof::paired::t_above;
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use hms_study::outcomes::Stopped;
 
+use super::Search;
+use super::blame::Blame;
 use super::offspring::Strategy;
-use super::{CHALLENGERS, SECOND_ROUND, Search};
 use crate::campaign::settings::StoppingRule;
 use crate::genes::space::Changes;
 use crate::plan::conditions::Condition;
-use crate::plan::method::{FirstRounds, Part};
+use crate::plan::method::Part;
 use crate::plan::seeds::Sample;
-use crate::rating::trials::Trials;
-use crate::rating::{Rated, rank, rate, rate_one};
-use crate::stages::attack::excesses;
-use crate::stress::faults::Faults;
+use crate::rating::scoring::REMEDY_PRICE;
+use crate::rating::trials::{BASELINE, Trials};
+use crate::rating::{Rated, rank, rate_one};
 
-/// The seeds of the second round.
-const SECOND_SEEDS: usize = 3;
-/// Added to the weight of each seed, so that one on which nothing fails can be drawn too.
-const SEED_WEIGHT_MIN: f64 = 1e-4;
+/// The second round has so many times the cases of the first.
+const CASES_GROWTH: usize = 3;
+/// Of so many children in a generation, one enters the second round, and one runs all cases.
+const ONE_IN: [usize; 2] = [2, 5];
+/// The fewest places in a round.
+const PLACES_MIN: usize = 3;
+/// The standard errors by which a child may be behind after the first and the second round. A remedy
+/// that helps much in some cases and hurts in others then gets more of them.
+const OPTIMISM: [f64; 2] = [1.0, 0.5];
+/// The least lead for which a child goes on that has no more to pay than its parent, as a share of
+/// the baseline's loss. Smaller ones are mostly chance.
+const LEAD_MIN: f64 = 0.003;
+/// A case in which a remedy has done nothing so far is so many times as promising as an unknown one.
+const IDLE_CASE_WEIGHT: f64 = 0.3;
+
+/// A child in a race.
+struct Entrant {
+    child: Changes,
+    /// The member that it has to beat.
+    rival: Changes,
+    /// The remedies in which the two differ.
+    remedies: BTreeSet<usize>,
+    /// The cases in the order in which it runs them.
+    cases: Vec<Seed>,
+    /// For each case, how much the two are expected to differ there.
+    expected: BTreeMap<Seed, f64>,
+    /// How many of them it has run in earlier races.
+    known: usize,
+    /// An optimistic estimate of how much higher than its rival it scores over all cases.
+    lead: f64,
+}
+
+/// How the leader, or another member, fails in a case.
+struct Failure {
+    seed: Seed,
+    loss: f64,
+    blame: Blame,
+}
 
 impl Search<'_> {
-    /// Races the offspring, and updates the population. Returns whether it has a new leader.
+    /// Races some children, and updates the population. Returns the best child that would lead if
+    /// it were feasible.
     pub(super) fn race(
         &mut self,
         trials: &mut Trials<'_>,
-        offspring: &[Changes],
-    ) -> Result<bool, Stopped> {
-        let challengers = match self.plan.method.first_rounds {
-            FirstRounds::OwnEpisodes => self.screen(trials, offspring)?,
-            FirstRounds::SharedSeeds => self.first_rounds(trials, offspring)?,
-        };
-        for child in challengers {
-            let Some(rated) = self.challenge(trials, child)? else { continue };
-            let leads = rated.is_feasible();
-            self.select_population(vec![rated]);
-            if leads {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
+        children: &[Changes],
+    ) -> Result<Option<Rated>, Stopped> {
+        let finalists = self.first_rounds(trials, children)?;
+        let all_cases = Sample::new(self.active_seeds(), &[]);
+        let mut blocked: Option<Rated> = None;
 
-    /// Lets a queued candidate challenge the leader if, under these faults, it has less than half
-    /// the excess of the `attacked` candidate.
-    pub(crate) fn repair(
-        &mut self,
-        trials: &mut Trials<'_>,
-        attacked: &Changes,
-        faults: &[(&Faults, &[Seed])],
-    ) -> Result<(), Stopped> {
-        let harm = |trials: &mut Trials<'_>, changes: &Changes| {
-            excesses(trials, changes, faults).map(|all| all.iter().sum::<f64>())
-        };
-        let most = harm(trials, attacked)? / 2.0;
-        for child in std::mem::take(&mut self.queued) {
-            if self.space.is_valid(&child)
-                && harm(trials, &child)? < most
-                && let Some(rated) = self.challenge(trials, child)?
-            {
+        for rated in rank(trials, &self.scoring, &finalists, all_cases)? {
+            let rival = self.rival_of(&rated.changes).clone();
+            let to_beat = rate_one(trials, &self.scoring, &rival, all_cases)?.score;
+            self.note_effects(trials, &rated.changes, &rival);
+
+            // A lead within the noise would make the advice depend on the seed. A remedy may go
+            // without proof, though: it is the one that has to earn its place.
+            let has_fewer = self.space.remedies(&rated.changes) < self.space.remedies(&rival);
+            let noise = noise(&self.gains(trials, &rated.changes, &rival, all_cases.scenario));
+            if rated.score <= to_beat + if has_fewer { 0.0 } else { noise } {
+                continue;
+            }
+
+            let rated = rate_one(trials, &self.scoring, &rated.changes, self.full_sample())?;
+            if rated.is_feasible() {
                 self.select_population(vec![rated]);
+            } else if blocked.as_ref().is_none_or(|other| rated.score > other.score) {
+                blocked = Some(rated);
             }
         }
-        Ok(())
+        Ok(blocked.filter(|blocked| blocked.score > self.population[0].score))
     }
 
-    /// The offspring that may challenge the leader, the best first.
+    /// The children that may run all cases.
     fn first_rounds(
         &mut self,
         trials: &mut Trials<'_>,
-        offspring: &[Changes],
+        children: &[Changes],
     ) -> Result<Vec<Changes>, Stopped> {
-        let seeds = self.order_seeds(trials);
-        let settings = &self.plan.settings;
         // Few seeds say nothing about a tail.
-        let has_tail =
-            self.scoring.criteria.objectives.iter().any(|objective| !objective.0.is_mean());
-        let (offspring, count) = match settings.stopping_rule {
-            _ if has_tail => (offspring, self.active),
-            StoppingRule::Never => (offspring, self.active),
-            StoppingRule::Halving => (offspring, settings.first_seeds() as usize),
-            StoppingRule::Test(error) => {
-                (&self.not_surely_worse(trials, offspring, error)?[..], self.active)
+        let objectives = &self.scoring.criteria.objectives;
+        let has_tail = objectives.iter().any(|objective| !objective.0.is_mean());
+        match self.plan.settings.stopping_rule {
+            _ if has_tail => return Ok(children.to_vec()),
+            StoppingRule::Never => return Ok(children.to_vec()),
+            StoppingRule::Test(error) => return self.not_surely_worse(trials, children, error),
+            StoppingRule::Halving => {}
+        }
+
+        let first = self.plan.settings.first_seeds() as usize;
+        let places = ONE_IN.map(|one_in| (self.plan.settings.population / one_in).max(PLACES_MIN));
+        let mut entrants = self.enter(trials, children);
+        self.run_round(trials, &mut entrants, first, OPTIMISM[0])?;
+
+        // What has stopped one form of a remedy is likely to stop the next.
+        let mut second_round = Vec::new();
+        for entrant in entrants {
+            if second_round.len() < places[0] && self.passes_suspicions(trials, &entrant)? {
+                second_round.push(entrant);
             }
-        };
-        let first = Sample::new(&seeds[..count], &[]);
-        let ranked = rank(trials, &self.scoring, offspring, first)?;
-        self.note_misses(trials, &ranked, first)?;
-        let entrants = self.promote(trials, &ranked, first, SECOND_ROUND)?;
-        // What has stopped one challenger is likely to stop its relatives.
-        let only = self.population.iter().find_map(|member| member.violated_in);
-        let others = if only.is_some() { self.other_seeds() } else { &[] };
-        let second =
-            Sample { scenario: &seeds[..self.active.min(count - 1 + SECOND_SEEDS)], others, only };
-        let ranked = rank(trials, &self.scoring, &entrants, second)?;
-        self.promote(trials, &ranked, second, CHALLENGERS)
+        }
+        self.run_round(trials, &mut second_round, CASES_GROWTH * first, OPTIMISM[1])?;
+
+        // Two forms of one remedy cannot be combined, so only the better one goes on.
+        let mut seen = BTreeSet::new();
+        let is_genetic = matches!(self.strategy, Strategy::Genetic(_));
+        second_round.retain(|entrant| seen.insert(entrant.remedies.clone()) || !is_genetic);
+        Ok(second_round.into_iter().take(places[1]).map(|entrant| entrant.child).collect())
     }
 
-    /// The offspring that are not significantly worse than the leader after the first seeds, after
+    /// Gives each child its rival, and the order of its cases.
+    fn enter(&mut self, trials: &Trials<'_>, children: &[Changes]) -> Vec<Entrant> {
+        // The children share their luck, so that similar ones run the same cases.
+        let luck: Vec<f64> = self.active_seeds().iter().map(|_| 0.5 + self.rng.uniform()).collect();
+        let mut failures: BTreeMap<&Changes, Vec<Failure>> = BTreeMap::new();
+        let mut entrants = Vec::new();
+        for child in children {
+            let rival = self.rival_of(child);
+            let failures = failures.entry(rival).or_insert_with(|| self.failures(trials, rival));
+            let remedies = self.remedies.differing(child, rival);
+
+            let expected = self.expected_differences(child, rival, &remedies, failures);
+
+            let mut cases = trials.seeds_run(child, self.active_seeds());
+            let known = cases.len();
+            let mut others = self.order_cases(&expected, &luck);
+            others.retain(|seed| !cases.contains(seed));
+            cases.extend(others);
+
+            let [child, rival] = [child, rival].map(Clone::clone);
+            entrants.push(Entrant { child, rival, remedies, cases, expected, known, lead: 0.0 });
+        }
+        entrants
+    }
+
+    fn failures(&self, trials: &Trials<'_>, member: &Changes) -> Vec<Failure> {
+        let seeds = self.active_seeds();
+        let figures = trials.figures(member, (Condition::Scenario, seeds));
+        let figures = figures.expect("a member is feasible");
+
+        let mut failures = Vec::new();
+        for (&seed, figures) in seeds.iter().zip(&figures) {
+            let reading = trials.reading(member, seed);
+            let blame = Blame::new(&self.space.scenario, reading.as_slice(), &self.scoring);
+            failures.push(Failure { seed, loss: self.scoring.loss(figures), blame });
+        }
+        failures
+    }
+
+    /// For each case, how much a child may differ from its rival, on no particular scale. That is
+    /// most where its remedies have acted before, or can cure the rival's failures.
+    fn expected_differences(
+        &self,
+        child: &Changes,
+        rival: &Changes,
+        remedies: &BTreeSet<usize>,
+        failures: &[Failure],
+    ) -> BTreeMap<Seed, f64> {
+        let differing =
+            child.keys().chain(rival.keys()).filter(|at| child.get(at) != rival.get(at));
+        let genes: Vec<_> = differing.map(|gene| &self.space.genes[*gene]).collect();
+        let relevance = |failure: &Failure| {
+            genes.iter().map(|gene| failure.blame.relevance(gene)).fold(f64::EPSILON, f64::max)
+        };
+        let highest = failures.iter().map(relevance).fold(f64::EPSILON, f64::max);
+
+        // The roots damp the worst cases, which are often beyond any cure.
+        let weight = |failure: &Failure| {
+            let curable = (failure.loss * relevance(failure) / highest).sqrt();
+            let effects = remedies.iter().map(|remedy| self.effects.get(&(*remedy, failure.seed)));
+            match effects.flatten().copied().reduce(f64::max) {
+                Some(effect) => IDLE_CASE_WEIGHT * curable + effect.sqrt(),
+                None => curable,
+            }
+        };
+        let is_focused = self.plan.method.has(Part::Focus);
+        let of_case =
+            |failure: &Failure| (failure.seed, if is_focused { weight(failure) } else { 1.0 });
+        failures.iter().map(of_case).collect()
+    }
+
+    /// The cases, those first in which a child is `expected` to differ most.
+    fn order_cases(&self, expected: &BTreeMap<Seed, f64>, luck: &[f64]) -> Vec<Seed> {
+        let cases = self.active_seeds().iter().zip(luck);
+        let mut ranked: Vec<(f64, Seed)> =
+            cases.map(|(seed, luck)| (luck * expected[seed], *seed)).collect();
+        ranked.shared_sort_by(|(first, _), (second, _)| second.total_cmp(first));
+
+        // A further case of the same kind of episode tells less than the first.
+        let mut met = BTreeMap::new();
+        for (priority, seed) in &mut ranked {
+            let count = met.entry(self.kinds[&*seed]).or_insert(0.0);
+            *count += 1.0;
+            *priority /= *count;
+        }
+        ranked.shared_sort_by(|(first, _), (second, _)| second.total_cmp(first));
+        ranked.into_iter().map(|(_, seed)| seed).collect()
+    }
+
+    /// Runs each entrant in so many further cases, and keeps those that are ahead, the best first.
+    fn run_round(
+        &mut self,
+        trials: &mut Trials<'_>,
+        entrants: &mut Vec<Entrant>,
+        count: usize,
+        optimism: f64,
+    ) -> Result<(), Stopped> {
+        let active = self.active;
+        let cases = |entrant: &Entrant| active.min(entrant.known + count);
+        trials.run_each(entrants.iter().map(|entrant| {
+            (&entrant.child, Condition::Scenario.into(), &entrant.cases[..cases(entrant)])
+        }))?;
+
+        for entrant in entrants.iter_mut() {
+            entrant.lead = self.lead(trials, entrant, &entrant.cases[..cases(entrant)], optimism);
+            self.note_effects(trials, &entrant.child, &entrant.rival);
+        }
+        entrants.retain(|entrant| entrant.lead > 0.0);
+        entrants.shared_sort_by(|first, second| second.lead.total_cmp(&first.lead));
+        Ok(())
+    }
+
+    fn lead(&self, trials: &Trials<'_>, entrant: &Entrant, seeds: &[Seed], optimism: f64) -> f64 {
+        let mean = |changes| trials.mean(changes, (Condition::Scenario, seeds));
+        let [Ok(baseline), Ok(rival), Ok(child)] =
+            [BASELINE, &entrant.rival, &entrant.child].map(mean)
+        else {
+            return f64::NEG_INFINITY;
+        };
+        let score = |figures| self.scoring.score(&baseline, figures, 0.0);
+
+        let gains = self.gains(trials, &entrant.child, &entrant.rival, seeds);
+        let ahead = score(&child) - score(&rival) + optimism * standard_error(&gains);
+
+        // The first cases are those in which the two differ most, so the others add less.
+        let in_these =
+            seeds.iter().map(|seed| entrant.expected[seed]).sum::<f64>() / seeds.len() as f64;
+        let in_all = entrant.expected.values().sum::<f64>() / self.active as f64;
+        let weight = if in_these > in_all { in_all / in_these } else { 1.0 };
+
+        let growth = self.space.size(&entrant.child) - self.space.size(&entrant.rival);
+        let price =
+            if growth < 0.0 { REMEDY_PRICE * growth } else { LEAD_MIN.max(REMEDY_PRICE * growth) };
+        weight * ahead - price
+    }
+
+    /// A child's gain over its rival on each of some seeds; none if a trial has failed.
+    fn gains(
+        &self,
+        trials: &Trials<'_>,
+        child: &Changes,
+        rival: &Changes,
+        seeds: &[Seed],
+    ) -> Vec<f64> {
+        let figures = |changes| trials.figures(changes, (Condition::Scenario, seeds));
+        let [Ok(before), Ok(after)] = [rival, child].map(figures) else { return Vec::new() };
+        before.iter().zip(&after).map(|(before, after)| self.scoring.gain(before, after)).collect()
+    }
+
+    /// Remembers in which cases the remedies of a child have made a difference.
+    fn note_effects(&mut self, trials: &Trials<'_>, child: &Changes, rival: &Changes) {
+        let seeds = trials.seeds_run(child, self.active_seeds());
+        let gains = self.gains(trials, child, rival, &seeds);
+        let remedies = self.remedies.differing(child, rival);
+
+        let mut has_acted = false;
+        for (seed, gain) in seeds.iter().zip(gains) {
+            let effect = gain.abs() / remedies.len() as f64;
+            has_acted |= effect > 0.0;
+            for remedy in &remedies {
+                let known = self.effects.entry((*remedy, *seed)).or_default();
+                *known = effect.max(*known);
+            }
+        }
+        if let Some(genetic) = self.strategy.genetic() {
+            for remedy in remedies {
+                genetic.remedies_mut().note_effect(remedy, has_acted);
+            }
+        }
+    }
+
+    /// Whether a child passes the hurdles at which its remedies have failed before.
+    fn passes_suspicions(
+        &self,
+        trials: &mut Trials<'_>,
+        entrant: &Entrant,
+    ) -> Result<bool, Stopped> {
+        for (remedy, hurdle) in &self.suspicions {
+            if entrant.remedies.contains(remedy) && hurdle.violation(trials, &entrant.child)? > 0.0
+            {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// The children that are not significantly worse than the leader after the first seeds, after
     /// twice as many, and so on. These looks share the probability `error` of a wrong stop.
     fn not_surely_worse(
         &self,
         trials: &mut Trials<'_>,
-        offspring: &[Changes],
+        children: &[Changes],
         error: f64,
     ) -> Result<Vec<Changes>, Stopped> {
-        let looks =
-            std::iter::successors(Some(self.plan.settings.first_seeds() as usize), |count| {
-                Some(2 * count)
-            });
+        let first = self.plan.settings.first_seeds() as usize;
+        let looks = std::iter::successors(Some(first), |count| Some(2 * count));
         let looks: Vec<usize> = looks.take_while(|count| *count < self.active).collect();
-        let mut left = offspring.to_vec();
+
+        let mut left = children.to_vec();
         for count in &looks {
             let batch = (Condition::Scenario, &self.seeds[..*count]);
             trials.run(&left, &[batch])?;
             let leader = trials.figures(self.leader(), batch).expect("the leader is feasible");
             left.retain(|child| {
                 let Ok(figures) = trials.figures(child, batch) else { return false };
-                let behind = figures
-                    .iter()
-                    .zip(&leader)
-                    .map(|(child, leader)| self.scoring.gain(child, leader));
-                t_above(&Vec::from_iter(behind)) >= error / looks.len() as f64
+                let pairs = figures.iter().zip(&leader);
+                let behind: Vec<f64> =
+                    pairs.map(|(child, leader)| self.scoring.gain(child, leader)).collect();
+                t_above(&behind) >= error / looks.len() as f64
             });
         }
         Ok(left)
     }
 
-    /// The search seeds in a random order. Those on which the leader fails most tend to come first,
-    /// since no child can gain where nothing fails.
-    fn order_seeds(&mut self, trials: &Trials<'_>) -> Vec<Seed> {
-        let seeds = self.active_seeds();
-        let figures = trials.figures(self.leader(), (Condition::Scenario, seeds));
-        let figures = figures.expect("the leader is feasible");
-        let is_focused = self.plan.method.has(Part::Focus);
-        let weight =
-            |figures| if is_focused { self.scoring.loss(figures) + SEED_WEIGHT_MIN } else { 1.0 };
-        let mut weights: Vec<f64> = figures.iter().map(weight).collect();
-        let mut ordered = Vec::new();
-        for _ in 0..seeds.len() {
-            let position = self.strategy.rng().weighted(&weights);
-            weights[position] = 0.0;
-            ordered.push(seeds[position]);
-        }
-        ordered
-    }
-
-    /// Runs a child against the leader on more and more seeds, and then in the other conditions
-    /// unless it violates a constraint already. `None` if it falls behind.
-    fn challenge(&self, trials: &mut Trials<'_>, child: Changes) -> Result<Option<Rated>, Stopped> {
-        let pair = [child, self.leader().clone()];
-        let mut last = None;
-        for (scenario, others) in [
-            (self.member_seeds().len(), 0),
-            (self.active, 0),
-            (self.active, self.other_seeds().len()),
-        ] {
-            let sample = Sample::new(&self.seeds[..scenario], &self.seeds[..others]);
-            let mut rated = rate(trials, &self.scoring, &pair, sample)?;
-            if rated[0].score <= rated[1].score {
-                return Ok(None);
-            }
-            let challenger = rated.swap_remove(0);
-            let is_feasible = challenger.is_feasible();
-            last = Some(challenger);
-            if !is_feasible {
-                break;
-            }
-        }
-        Ok(last)
-    }
-
-    /// The best `places` of the ranked offspring among those that beat their parent on the same
-    /// sample. The child of an infeasible parent must beat the leader, since a repair costs score.
-    fn promote(
-        &self,
-        trials: &mut Trials<'_>,
-        ranked: &[Rated],
-        sample: Sample<'_>,
-        places: usize,
-    ) -> Result<Vec<Changes>, Stopped> {
-        let parents = self.rate_parents(trials, ranked, sample)?;
-        let leader = rate_one(trials, &self.scoring, self.leader(), sample)?;
-        let is_infeasible = |parent: &Rated| {
-            self.population
-                .iter()
-                .any(|member| !member.is_feasible() && member.changes == parent.changes)
-        };
-        let mut promoted = Vec::new();
-        for (child, parent) in ranked.iter().zip(&parents) {
-            let rival = if is_infeasible(parent) { &leader } else { parent };
-            // A child whose changes have not acted is as infeasible as its parent.
-            let is_same = child.gain == parent.gain && is_infeasible(parent);
-            let fails_again = child.violated_in.is_some();
-            if child.score > rival.score && !is_same && !fails_again {
-                promoted.push(child.changes.clone());
-            }
-        }
-        promoted.truncate(places);
-        Ok(promoted)
-    }
-
-    /// Notes the new changes that did not help.
-    fn note_misses(
-        &mut self,
-        trials: &mut Trials<'_>,
-        ranked: &[Rated],
-        sample: Sample<'_>,
-    ) -> Result<(), Stopped> {
-        let parents = self.rate_parents(trials, ranked, sample)?;
-        let Some(guided) = self.strategy.guided() else { return Ok(()) };
-        let batch = (Condition::Scenario, sample.scenario);
-        for (child, parent) in ranked.iter().zip(parents) {
-            let has_acted =
-                trials.mean(&child.changes, batch) != trials.mean(&parent.changes, batch);
-            if child.score <= parent.score {
-                for gene in new_changes(child, &parent).keys() {
-                    guided.guide_mut().missed(*gene, has_acted);
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// The parent of each child, rated on the same sample as the child.
-    fn rate_parents(
-        &self,
-        trials: &mut Trials<'_>,
-        children: &[Rated],
-        sample: Sample<'_>,
-    ) -> Result<Vec<Rated>, Stopped> {
-        let parents = Vec::from_iter(children.iter().map(|child| self.parent_of(child).clone()));
-        rate(trials, &self.scoring, &parents, sample)
-    }
-
-    /// A child's first parent. A vector can be far from its parents, so the leader stands for them.
-    fn parent_of(&self, child: &Rated) -> &Changes {
-        let tried = &self.history[self.positions[&child.changes]];
-        match (&self.strategy, tried.parents[0]) {
-            (Strategy::Guided(_), Some(parent)) => &self.history[parent as usize].changes,
-            _ => self.leader(),
-        }
+    /// The member that a child has to beat: its first parent, if that is one. A vector can be far
+    /// from its parents, so the leader stands for them.
+    pub(super) fn rival_of(&self, child: &Changes) -> &Changes {
+        let parent =
+            self.parents.get(child).filter(|_| matches!(self.strategy, Strategy::Genetic(_)));
+        let is_member = |parent: &&Changes| self.member(parent).is_some();
+        parent.filter(is_member).unwrap_or(self.leader())
     }
 }
 
-/// The changes of a child that its parent lacks.
-fn new_changes(child: &Rated, parent: &Rated) -> Changes {
-    let mut changes = child.changes.clone();
-    changes.retain(|gene, value| parent.changes.get(gene) != Some(value));
-    changes
+/// The standard error of the mean of some values; 0 for a single one.
+fn standard_error(values: &[f64]) -> f64 {
+    let count = values.len() as f64;
+    let mean = values.iter().sum::<f64>() / count;
+    let squares: f64 = values.iter().map(|value| (value - mean) * (value - mean)).sum();
+    (squares / (count * (count - 1.0)).max(1.0)).sqrt()
+}
+
+/// The standard error that a mean of gains would have if they were all chance, judged by the losses
+/// among them. So a remedy that cures one rare fault and hurts nowhere has none.
+fn noise(gains: &[f64]) -> f64 {
+    let squares: f64 = gains.iter().filter(|gain| **gain < 0.0).map(|loss| loss * loss).sum();
+    (2.0 * squares).sqrt() / gains.len().max(1) as f64
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_cure_is_no_noise_but_gains_and_losses_alike_are() {
+        assert_eq!(noise(&[0.0, 0.0, 0.0, 8.0]), 0.0);
+
+        let chance: Vec<f64> =
+            (0..100).map(|case| if case % 2 == 0 { 1.0 } else { -1.0 }).collect();
+        assert_eq!(noise(&chance), 0.1);
+        assert!((standard_error(&chance) - 0.1).abs() < 0.001);
+    }
 }

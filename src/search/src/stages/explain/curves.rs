@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use hms_inputs::parameters::number;
+use hms_machine::Seed;
 use hms_stack::Value;
 use hms_study::outcomes::Stopped;
 
@@ -26,6 +27,8 @@ pub(crate) struct OnSearchSeeds {
     pub(crate) rule: Option<(String, Vec<Estimated>)>,
     /// For each recommended change, in their order: the winner with other values of it, ascending.
     pub(crate) curves: Vec<Vec<CurvePoint>>,
+    /// How many of the seeds these have run.
+    pub(crate) curve_seeds: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -46,30 +49,35 @@ pub(crate) fn measure(
 ) -> Result<OnSearchSeeds, Stopped> {
     let plan = trials.plan;
     let seeds = plan.seeds.of_members();
-    let scoring = &Scoring { weaknesses: Vec::new(), ..scoring.clone() };
     let calm = trials.readings(BASELINE, Condition::NoFaults).pop();
     let rule = plan.method.reference.map(|rule| (rule.label(), rule.changes(&plan.space, calm)));
     let rule = rule.filter(|(_, changes)| !changes.is_empty());
     let curves =
         Vec::from_iter(recommended.iter().map(|(gene, _)| along_range(trials, winner, *gene)));
-    let mut all = vec![winner.clone()];
-    all.extend(rule.iter().map(|(_, changes)| changes.clone()));
-    all.extend(curves.iter().flatten().map(|(_, changes)| changes.clone()));
-    let rated = rate(trials, scoring, &all, Sample::new(seeds, &[]))?;
-    let objectives = |changes: &Changes| {
+
+    let mut stacks = vec![winner.clone()];
+    stacks.extend(rule.iter().map(|(_, changes)| changes.clone()));
+    trials.run(&stacks, &[(Condition::Scenario, seeds)])?;
+    let curve_seeds = plan.seeds.of_curves();
+    let points: Vec<Changes> =
+        curves.iter().flatten().map(|(_, changes)| changes.clone()).collect();
+    let rated = rate(trials, scoring, &points, Sample::new(curve_seeds, &[]))?;
+
+    let objectives = |changes: &Changes, seeds: &[Seed]| {
         let positions = 0..scoring.weights.len();
         Vec::from_iter(positions.filter_map(|at| Estimated::of(trials, changes, seeds, at)))
     };
     let point = |(value, changes): &(Option<Value>, Changes)| CurvePoint {
         value: *value,
         is_feasible: rated.iter().any(|point| point.changes == *changes && point.is_feasible()),
-        objectives: objectives(changes),
+        objectives: objectives(changes, curve_seeds),
     };
     Ok(OnSearchSeeds {
         seeds: seeds.len(),
-        baseline: objectives(BASELINE),
-        winner: objectives(winner),
-        rule: rule.map(|(name, changes)| (name, objectives(&changes))),
+        curve_seeds: curve_seeds.len(),
+        baseline: objectives(BASELINE, seeds),
+        winner: objectives(winner, seeds),
+        rule: rule.map(|(name, changes)| (name, objectives(&changes, seeds))),
         curves: curves.iter().map(|curve| curve.iter().map(point).collect()).collect(),
     })
 }

@@ -92,7 +92,7 @@ fn helped(
 ) -> Result<Vec<ByFault>, Stopped> {
     let fall = |kind: &ByFault| (kind.baseline - kind.optimized) * kind.cases as f64;
     let batch = (Condition::Scenario, seeds);
-    trials.run(std::slice::from_ref(rest), &[batch])?;
+    trials.run(&[rest, winner].map(Clone::clone), &[batch])?;
     let [without, with] =
         [rest, winner].map(|side| trials.figures(side, batch).unwrap_or_default());
     let mut kinds = by_fault(&trials.plan.space.scenario, seeds, &error_rates([&without, &with]));

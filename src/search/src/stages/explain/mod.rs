@@ -13,6 +13,7 @@ use hms_study::outcomes::Stopped;
 
 use super::answer::{Dropped, SearchResult};
 use super::front::Point;
+use super::guard::Rejected;
 use super::verdict::Confirmation;
 use super::{Run, choice};
 use crate::genes::space::Changes;
@@ -26,7 +27,6 @@ use crate::rating::trials::BASELINE;
 impl Run<'_> {
     pub(super) fn explain(&mut self) -> Result<(), SearchError> {
         let plan = self.plan;
-        self.recall_leader()?;
         let mut confirmation = self.confirmation.take().expect("the verdict comes first");
         let held_out = confirmation.seeds.clone();
         let is_confirmed = confirmation.finding.is_confirmed();
@@ -46,7 +46,8 @@ impl Run<'_> {
         })?;
         let changes = Vec::from_iter(described.into_iter().map(|(_, change)| change));
         self.explain_family(&mut confirmation)?;
-        let front = self.points();
+        let second_answer = self.second_answer()?;
+        let front = self.points(second_answer.as_ref());
         let folder = self.surroundings.folder;
         let winner = &self.winner().clone();
         let mut left_out = self.front[0].clone();
@@ -104,11 +105,11 @@ impl Run<'_> {
         Scoring { weights: (0..scoring.weights.len()).map(gains).collect(), ..scoring.clone() }
     }
 
-    /// The validation seeds that explain the winner.
+    /// The seeds that explain the winner.
     pub(super) fn gainful_cases(&mut self) -> Result<Vec<Seed>, Stopped> {
         let scoring = self.scoring_of_gains();
         let winner = &self.finalists[0].changes;
-        choice::cases_for_shares(&mut self.trials, &scoring, winner, &self.plan.seeds.validation)
+        choice::cases_for_shares(&mut self.trials, &scoring, winner, &self.search.choice_seeds())
     }
 
     /// The changes of the winner with the positions of their genes, the most important first.
@@ -154,21 +155,17 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// For each rejected winner, the changes that neither the next nor the last one has.
+    /// For each rejected candidate, the guilty changes that the winner does not have.
     fn dropped(&self) -> Vec<Dropped> {
-        let rejected = &self.guard.rejected;
-        let successors = rejected.iter().skip(1).map(|next| &next.changes).chain([self.winner()]);
         let mut all = Vec::new();
-        for (rejected, successor) in rejected.iter().zip(successors) {
-            let mut lost = rejected.changes.clone();
-            lost.retain(|gene, value| {
-                [successor, self.winner()].iter().all(|kept| kept.get(gene) != Some(value))
-            });
+        for rejected in &self.guard.rejected {
+            let mut lost = rejected.guilty.clone();
+            lost.retain(|gene, value| self.winner().get(gene) != Some(value));
             let changes = Vec::from_iter(
                 stored_changes(self.plan, &lost).into_iter().map(|change| change.text),
             );
-            if !changes.is_empty() {
-                all.push(Dropped { changes, setback: rejected.setbacks[0].clone() });
+            if let Some(setback) = rejected.setbacks.first().filter(|_| !changes.is_empty()) {
+                all.push(Dropped { changes, setback: setback.clone() });
             }
         }
         all
@@ -181,8 +178,7 @@ impl Run<'_> {
     }
 
     /// The front and the second answers, in the order of the first objective.
-    fn points(&self) -> Vec<Point> {
-        let second = self.second_answer();
+    fn points(&self, second: Option<&Rejected>) -> Vec<Point> {
         let mut points = Vec::new();
         let mut all = Vec::from_iter(self.front.iter().chain(second.map(|second| &second.changes)));
         let with_replicas = self.with_replicas.as_ref();

@@ -1,4 +1,4 @@
-//! The ways in which a winner is checked.
+//! The ways in which the gate checks a candidate.
 
 use hms_inputs::Inputs;
 use hms_machine::sort::SharedSort;
@@ -8,15 +8,14 @@ use hms_study::outcomes::{
     Table, Touch, seeds,
 };
 
-use super::Rejected;
 use crate::plan::SearchError;
 use crate::plan::budget::STRESS_FINDINGS_MAX;
 use crate::plan::conditions::Condition;
 use crate::plan::criteria::Criteria;
+use crate::plan::tolerance::Evidence;
 use crate::rating::trials::{HarmedTrial, Variant};
 use crate::stages::Run;
 use crate::stages::attack::{StressFinding, StressTest, find_weaknesses};
-use crate::stress::faults::Faults;
 
 /// The most collapses that are run again at the size of the verdict.
 const REPLAYS_MAX: usize = 4;
@@ -49,13 +48,13 @@ pub(crate) fn review(
 }
 
 impl Run<'_> {
-    fn winning_stack(&self) -> Configuration {
-        self.plan.space.apply(self.winner())
+    fn checked_stack(&self) -> Configuration {
+        self.plan.space.apply(&self.guard.checked)
     }
 
-    /// Compares the winner with the baseline in the `first` cases, and in more while that is open.
+    /// Compares the candidate with the baseline in the `first` cases, and in more while that is open.
     fn judge(&mut self, cases: &Cases, first: usize) -> Result<Judged, Stopped> {
-        let mut judged = cases.judge(self.trials.table, &self.winning_stack(), first)?;
+        let mut judged = cases.judge(self.trials.table, &self.checked_stack(), first)?;
         self.trials.count_others(2 * judged.paired.cases());
         judged.rises.retain(|(rise, _)| !self.trials.criteria().accepts(rise.figure, None));
         Ok(judged)
@@ -63,13 +62,20 @@ impl Run<'_> {
 
     fn note(&mut self, judged: &Judged) {
         self.guard.setbacks.extend(judged.setbacks());
-        self.guard.object(judged, self.guard.tolerance);
+
+        // A review simulates only a part of the system, whose services have other positions.
+        let part = judged.cases.baseline.scenario();
+        let episode = judged.cases.seeds.first().and_then(|seed| part.episode(*seed));
+        let name = episode.and_then(|episode| Some(&part.services[episode.service?.index()].name));
+        let mut services = self.plan.space.scenario.services.iter();
+        let struck = services.position(|service| Some(&service.name) == name);
+        self.object(judged, Evidence::SingleFault, struck);
     }
 
     pub(super) fn check_by_review(&mut self) -> Result<(), SearchError> {
-        let stack = self.winning_stack();
-        let (findings, trials) =
-            review(self.trials.table, self.plan.inputs(), &stack, self.trials.criteria())?;
+        let stack = self.checked_stack();
+        let model = self.plan.inputs().with_seed(self.plan.seeds.gate);
+        let (findings, trials) = review(self.trials.table, &model, &stack, self.trials.criteria())?;
         self.trials.count_others(trials);
         findings.iter().for_each(|judged| self.note(judged));
         Ok(())
@@ -79,7 +85,7 @@ impl Run<'_> {
     /// with many more errors has its site examined.
     pub(super) fn check_single_cases(&mut self) -> Result<(), Stopped> {
         let sizes = self.plan.sizes;
-        let collapses = self.trials.harmed(self.winner(), Figure::Collapse);
+        let collapses = self.trials.harmed(&self.guard.checked, Figure::Collapse);
         for HarmedTrial { variant, seed, .. } in collapses.into_iter().take(REPLAYS_MAX) {
             let Some(cases) = self.trials.cases(&variant, vec![seed], sizes.verdict) else {
                 continue;
@@ -90,7 +96,9 @@ impl Run<'_> {
         }
         let scenario = self.plan.inputs().stated_scenario();
         let mut sites = Vec::new();
-        for HarmedTrial { variant, seed, .. } in self.trials.harmed(self.winner(), Figure::Errors) {
+        for HarmedTrial { variant, seed, .. } in
+            self.trials.harmed(&self.guard.checked, Figure::Errors)
+        {
             let episode =
                 scenario.episode(seed).filter(|_| variant == Variant::from(Condition::Scenario));
             let Some(episode) = episode else { continue };
@@ -115,50 +123,17 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Counts the leader from before the hardening as rejected, so that it can be offered as a
-    /// bolder answer. It must gain clearly more than the winner, and its weaknesses must show on
-    /// new seeds.
-    pub(in crate::stages) fn recall_leader(&mut self) -> Result<(), Stopped> {
-        let plan = self.plan;
-        let weaknesses = &self.search.scoring.weaknesses;
-        let Some(leader) = self.leaders.first() else { return Ok(()) };
-        if weaknesses.is_empty() || self.guard.has_rejected(leader) {
-            return Ok(());
-        }
-        self.trials
-            .run(std::slice::from_ref(leader), &[(Condition::Scenario, &plan.seeds.validation)])?;
-        if !self.is_bolder(leader) {
-            return Ok(());
-        }
-        let seeds = plan.seeds.of_stress_test(0, STRESS_GROWTH * plan.seeds.stress);
-        let mut setbacks = Vec::new();
-        for (faults, _) in weaknesses {
-            if let Some(cases) =
-                self.trials.cases(&faults.into(), seeds.clone(), plan.sizes.survivors)
-            {
-                let judged =
-                    cases.judge(self.trials.table, &plan.space.apply(leader), plan.seeds.stress)?;
-                setbacks.extend(judged.setbacks().filter(|setback| setback.is_significant));
-            }
-        }
-        if !setbacks.is_empty() {
-            self.guard.rejected.insert(0, Rejected { changes: leader.clone(), setbacks });
-        }
-        Ok(())
-    }
-
-    /// Attacks the winner, and tests its weaknesses and those of earlier leaders on new seeds.
+    /// Attacks the candidate. Then tests on new seeds its weaknesses, and the faults that have
+    /// rejected earlier ones.
     pub(super) fn check_under_stress(&mut self) -> Result<(), Stopped> {
         let plan = self.plan;
-        let round = self.guard.rejected.len();
-        let winner = self.winner().clone();
-        let (found, tried) =
-            self.trials.at(plan.sizes.search, |trials| find_weaknesses(trials, &winner, 1))?;
-        let added =
-            Vec::from_iter(self.search.scoring.weaknesses.iter().map(|(faults, _)| faults.clone()));
-        let mut suspects: Vec<Faults> = found.into_iter().map(|weakness| weakness.faults).collect();
+        let candidate = &self.guard.checked;
+        let (mut suspects, tried) =
+            self.trials.at(plan.sizes.search, |trials| find_weaknesses(trials, candidate))?;
+        let added = self.guard.rejecting_faults.clone();
         suspects.retain(|faults| !added.contains(faults));
-        let seeds = plan.seeds.of_stress_test(round, STRESS_GROWTH * plan.seeds.stress);
+
+        let seeds = plan.seeds.of_stress_test(STRESS_GROWTH * plan.seeds.stress);
         let mut listed = Vec::new();
         for faults in suspects.iter().chain(&added) {
             let Some(cases) =
@@ -167,21 +142,26 @@ impl Run<'_> {
                 continue;
             };
             let judged = self.judge(&cases, plan.seeds.stress)?;
-            self.guard.object(&judged, self.guard.tolerance.elsewhere());
+            let was_added = added.contains(faults);
+
+            let objections = self.guard.objections.len();
+            self.object(&judged, Evidence::under(faults), faults[0].site.service());
+            if self.guard.objections.len() > objections && !was_added {
+                self.guard.rejecting_faults.push(faults.clone());
+            }
+
             let clause = plan.faults.clause(faults);
-            listed.push(StressFinding::new(
-                &judged,
-                faults.clone(),
-                clause,
-                added.contains(faults),
-            ));
+            listed.push(StressFinding::new(&judged, faults.clone(), clause, was_added));
         }
+
         listed.shared_sort_by(|first, second| {
             second.is_worse.cmp(&first.is_worse).then(second.rise().total_cmp(&first.rise()))
         });
         listed.truncate(STRESS_FINDINGS_MAX);
-        let is_warning =
-            |setback: &&Setback| plan.method.warns_of_stress || setback.severity == Severity::Harm;
+
+        // Where the scenario's own faults are assumed, those of the stress test are as likely.
+        let is_family = self.trials.criteria().family.is_some();
+        let is_warning = |setback: &&Setback| is_family || setback.severity == Severity::Harm;
         let worst = listed
             .first()
             .filter(|finding| finding.is_worse)

@@ -1,0 +1,413 @@
+//! The remedies of a system as the genetic algorithm sees them: which ones are promising, and how
+//! each is added, adjusted, narrowed and softened.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hms_evolve::algorithms::mixing::Remedies;
+use hms_inputs::parameters::number;
+use hms_machine::sort::SharedSort;
+use hms_settings::{Key, Values};
+use hms_stack::Value;
+use hms_study::outcomes::Reading;
+
+use super::blame::Blame;
+use crate::genes::dial::Dial;
+use crate::genes::rules::tail_of_responses;
+use crate::genes::space::{Changes, Gene, Space};
+
+/// The services at which a setting is tried alone, and from which it is taken away.
+const SERVICES_TRIED: usize = 3;
+/// The timeouts that are tried for each callee, as multiples of its p99 without faults.
+const TIMES_P99: [f64; 3] = [3.0, 8.0, 1.5];
+/// The steps by which the first two settings of a remedy move together.
+const JOINT_STEPS: [[isize; 2]; 5] = [[-1, 1], [-2, 2], [-1, -1], [-2, -2], [1, -1]];
+/// The [doses](SystemRemedies::doses) with which they turn their mechanism on.
+const JOINT_DOSES: [[usize; 2]; 5] = [[1, 0], [2, 0], [0, 0], [1, 1], [2, 1]];
+/// The steps by which a value moves towards the baseline's until it is safe.
+const MILDER_STEPS: [isize; 5] = [1, 2, 3, 5, 8];
+
+/// The remedies of a search space.
+#[derive(Clone)]
+pub(crate) struct SystemRemedies<'a> {
+    space: &'a Space,
+    /// The settings of each remedy.
+    dials: Vec<Vec<Dial<'a>>>,
+    /// The remedy of each gene.
+    remedy_of_gene: Vec<usize>,
+    /// For each gene, the p99 of its slowest service without faults, in seconds.
+    tails: Vec<f64>,
+    /// For each gene, how likely it cures the failures of the leader.
+    relevance: Vec<f64>,
+    /// For each remedy, its mutations in a row that have changed no run.
+    idle: Vec<u32>,
+}
+
+impl<'a> SystemRemedies<'a> {
+    /// `calm` is the baseline without faults.
+    pub(crate) fn new(space: &'a Space, calm: Option<&Reading>) -> Self {
+        let mut by_name: BTreeMap<&str, Vec<Dial<'a>>> = BTreeMap::new();
+        for gene in &space.genes {
+            by_name.entry(gene.remedy()).or_default();
+        }
+        let mut all = Dial::all(space);
+        all.shared_sort_by_key(|dial| hms_settings::remedy_of(dial.setting().name));
+        for dial in all {
+            by_name.entry(dial.widest().remedy()).or_default().push(dial);
+        }
+
+        let position = |gene: &Gene| by_name.range(..gene.remedy()).count();
+        let tail = |gene: &Gene| calm.map_or(0.0, |calm| tail_of_responses(gene, calm));
+        SystemRemedies {
+            space,
+            remedy_of_gene: space.genes.iter().map(position).collect(),
+            tails: space.genes.iter().map(tail).collect(),
+            relevance: vec![1.0; space.genes.len()],
+            idle: vec![0; by_name.len()],
+            dials: by_name.into_values().collect(),
+        }
+    }
+
+    /// Directs the mutations to the failures of a new leader.
+    pub(crate) fn blame(&mut self, blame: &Blame) {
+        self.relevance = self.space.genes.iter().map(|gene| blame.relevance(gene)).collect();
+        // What did nothing for the last leader may act beside the changes of this one.
+        self.idle.iter_mut().for_each(|idle| *idle /= 2);
+    }
+
+    /// Notes whether a mutation of a remedy has changed any run.
+    pub(crate) fn note_effect(&mut self, remedy: usize, has_acted: bool) {
+        self.idle[remedy] = if has_acted { 0 } else { self.idle[remedy] + 1 };
+    }
+
+    /// A candidate without one remedy.
+    pub(crate) fn without(&self, changes: &Changes, remedy: usize) -> Changes {
+        let mut rest = changes.clone();
+        rest.retain(|gene, _| self.remedy_of(*gene) != remedy);
+        rest
+    }
+
+    /// For each way to soften a remedy, the candidates along it, the nearest first.
+    pub(crate) fn milder(&self, changes: &Changes, remedy: usize) -> Vec<Vec<Changes>> {
+        let mut ways = Vec::new();
+        for dial in &self.dials[remedy] {
+            let Some((&position, &value)) = dial.part(changes).first_key_value() else { continue };
+            let gene = &self.space.genes[position];
+            if !dial.is_ordered() {
+                ways.push(other_choices(dial, changes).collect());
+                continue;
+            }
+
+            // Of a setting that is not set today, either end may be the mild one.
+            let directions: &[isize] = match gene.baseline {
+                None => &[1, -1],
+                Some(_) if value < gene.values_below_baseline() => &[1],
+                Some(_) => &[-1],
+            };
+            for direction in directions {
+                let turned = MILDER_STEPS.map(|steps| dial.turned(changes, direction * steps));
+                let mut way: Vec<Changes> = turned.into_iter().flatten().collect();
+                way.dedup();
+                way.push(dial.replaced(changes, Changes::new()));
+                ways.push(way);
+            }
+        }
+        ways
+    }
+
+    /// The candidate with a remedy at fewer services: at all but one, or at only one. `suspect` is
+    /// the first to lose it.
+    pub(crate) fn narrowed(
+        &self,
+        changes: &Changes,
+        remedy: usize,
+        suspect: Option<usize>,
+    ) -> Vec<Changes> {
+        let mut changed: BTreeSet<usize> = BTreeSet::new();
+        for gene in self.part(changes, remedy).keys().map(|gene| &self.space.genes[*gene]) {
+            changed.extend(gene.services.iter().filter(|_| gene.scope.is_some()));
+        }
+        let mut services = self.failing_services(&self.dials[remedy]);
+        services.retain(|service| changed.contains(service) && changed.len() > 1);
+        services.shared_sort_by_key(|service| Some(*service) != suspect);
+
+        let restricted = |keep: &dyn Fn(usize) -> bool| {
+            let dials = self.dials[remedy].iter();
+            dials.fold(changes.clone(), |child, dial| dial.restricted(&child, &keep))
+        };
+        let mut children = Vec::new();
+        for &service in services.iter().take(SERVICES_TRIED) {
+            children.push(restricted(&|other| other == service));
+            children.push(restricted(&|other| other != service));
+        }
+        children
+    }
+
+    /// The services that have genes of their own, those first whose failures these settings cure.
+    fn failing_services(&self, dials: &[Dial<'_>]) -> Vec<usize> {
+        let mut genes: Vec<(usize, &Gene)> = dials.iter().flat_map(Dial::genes).collect();
+        genes.retain(|(_, gene)| gene.scope.is_some() && gene.services.len() == 1);
+        genes.shared_sort_by(|(first, _), (second, _)| {
+            self.relevance[*second].total_cmp(&self.relevance[*first])
+        });
+
+        let mut seen = BTreeSet::new();
+        let services = genes.into_iter().flat_map(|(_, gene)| gene.services.iter().copied());
+        services.filter(|service| seen.insert(*service)).collect()
+    }
+
+    /// The values of a gene in the order in which they are tried, on both sides of the baseline's.
+    fn doses(&self, position: usize) -> Vec<Value> {
+        let gene = &self.space.genes[position];
+        if matches!(gene.values[0], Value::Switch(_) | Value::Choice(_)) {
+            // The table lists the more refined choices last.
+            return gene.values.iter().rev().copied().collect();
+        }
+
+        let (below, above) = gene.values.split_at(gene.values_below_baseline());
+        let mut below: Vec<Value> = below.iter().rev().copied().collect();
+        // A timeout below the tail of the response times fails healthy calls.
+        if matches!(gene.setting.values, Values::Timeouts) {
+            below.retain(|value| number(*value) >= Some(self.tails[position]));
+        }
+        interleaved(vec![coarse_to_fine(&below), coarse_to_fine(above)])
+    }
+
+    /// The ways to change a setting that the parent leaves alone: everywhere, or at one service.
+    fn additions(&self, dial: &Dial<'_>, parent: &Changes) -> Vec<Changes> {
+        let everywhere =
+            self.doses(dial.widest_position()).into_iter().map(|value| dial.everywhere(value));
+        let mut lists = vec![everywhere.collect::<Vec<_>>()];
+
+        // The services that this gene leaves out would not work with a second replica.
+        if dial.widest().adds_second_replicas() {
+            lists = vec![vec![Changes::from([(dial.widest_position(), 0)])]];
+        }
+        if dial.setting().is(Key::Timeout) {
+            lists.push(TIMES_P99.map(|times| self.timeouts_by_callee(dial, times)).to_vec());
+        }
+
+        // Episodes strike every service, so a change at one of them gains little. It is tried last.
+        let local = interleaved(self.at_single_services(dial));
+        let mut parts = if self.space.scenario.episodes.is_some() {
+            [interleaved(lists), local].concat()
+        } else {
+            interleaved([lists, vec![local]].concat())
+        };
+        parts.retain(|part| !part.is_empty());
+        parts.into_iter().map(|part| dial.replaced(parent, part)).collect()
+    }
+
+    /// For each of the services that fail most, the values of a setting there.
+    fn at_single_services(&self, dial: &Dial<'_>) -> Vec<Vec<Changes>> {
+        let services = self.failing_services(std::slice::from_ref(dial));
+        let mut lists = Vec::new();
+        for service in services.into_iter().take(SERVICES_TRIED) {
+            let is_there = |gene: &Gene| gene.services.iter().eq([&service]);
+            let Some((position, _)) = dial.genes().find(|(_, gene)| is_there(gene)) else {
+                continue;
+            };
+            let there =
+                |value| dial.cover(|gene| gene.position_of(value).filter(|_| is_there(gene)));
+            lists.push(self.doses(position).into_iter().map(there).collect());
+        }
+        lists
+    }
+
+    /// For each callee, the shortest timeout of at least so many times its p99.
+    fn timeouts_by_callee(&self, dial: &Dial<'_>, times: f64) -> Changes {
+        dial.cover(|gene| {
+            let (position, _) = dial.genes().find(|(_, other)| std::ptr::eq(*other, gene))?;
+            let wanted = Some(times * self.tails[position]);
+            let value = gene.values.iter().position(|value| number(*value) >= wanted)?;
+            (gene.services.len() == 1 && value < gene.values_below_baseline()).then_some(value)
+        })
+    }
+
+    /// The ways to adjust a setting that the parent has changed.
+    fn adjustments(&self, dial: &Dial<'_>, parent: &Changes) -> Vec<Changes> {
+        let present = dial.part(parent);
+        let turned =
+            [-1, 1, -2, 2, -4, 4].into_iter().filter_map(|steps| dial.turned(parent, steps));
+        let values = turned.chain(other_choices(dial, parent)).collect();
+
+        let mut places = Vec::new();
+        for (&gene, &value) in &present {
+            let wider = dial.everywhere(self.space.genes[gene].values[value]);
+            places.push(dial.replaced(parent, wider));
+        }
+        for (&gene, &value) in present.iter().filter(|_| present.len() > 1) {
+            let last = self.space.genes[gene].values.len() - 1;
+            for next in [value.saturating_sub(1), last.min(value + 1)] {
+                places.push(with(parent, Changes::from([(gene, next)])));
+            }
+        }
+
+        // A service that still fails may need a value of its own.
+        let local = interleaved(self.at_single_services(dial));
+        let local = local.into_iter().map(|part| with(parent, part));
+        [interleaved(vec![values, places]), local.collect()].concat()
+    }
+
+    /// The parent with two settings of a remedy changed together.
+    fn joint_changes(&self, parent: &Changes, remedy: usize) -> Vec<Changes> {
+        let [first, second, ..] = &self.dials[remedy][..] else { return Vec::new() };
+        if first.widest().baseline.is_some() || !first.part(parent).is_empty() {
+            let step = |[by_first, by_second]: [isize; 2]| {
+                second.turned(&first.turned(parent, by_first)?, by_second)
+            };
+            return JOINT_STEPS.into_iter().filter_map(step).collect();
+        }
+
+        // The mechanism is off, so there are no values to step from.
+        let dose = |dial: &Dial<'_>, changes: &Changes, rank: usize| {
+            let value = *self.doses(dial.widest_position()).get(rank)?;
+            Some(dial.replaced(changes, dial.everywhere(value)))
+        };
+        let both = |[of_first, of_second]: [usize; 2]| {
+            dose(second, &dose(first, parent, of_first)?, of_second)
+        };
+        JOINT_DOSES.into_iter().filter_map(both).collect()
+    }
+
+    /// Adds what a new change needs, and if asked what it often goes with.
+    fn accompany(&self, changes: &mut Changes, gene: usize, with_companions: bool) {
+        let setting = self.space.genes[gene].setting;
+        self.set_beside(changes, gene, &self.space.genes[gene].needs);
+        if with_companions {
+            self.set_beside(changes, gene, setting.goes_with);
+        }
+
+        // A condition for a retry does nothing where a call has one attempt.
+        let attempts = Key::RetryAttempts.name();
+        if setting.is_retry_condition()
+            && self.space.holds(changes, gene, attempts, Value::Integer(1))
+        {
+            self.set_beside(changes, gene, &[(attempts, Value::Integer(3))]);
+        }
+        if self.space.multiplies_attempts(changes) {
+            self.set_beside(changes, gene, &[(attempts, Value::Integer(2))]);
+        }
+    }
+
+    /// Adds the changes by which other settings get these values on the calls of `gene`.
+    fn set_beside(&self, changes: &mut Changes, gene: usize, others: &[(&'static str, Value)]) {
+        for (name, value) in others {
+            if !self.space.holds(changes, gene, name, *value)
+                && let Some(other) = self.space.beside(gene, name)
+                && let Some(position) = self.space.genes[other].position_of(*value)
+            {
+                changes.retain(|narrow, _| {
+                    !self.space.genes[other].covers(&self.space.genes[*narrow])
+                });
+                changes.insert(other, position);
+            }
+        }
+    }
+}
+
+impl Remedies for SystemRemedies<'_> {
+    fn count(&self) -> usize {
+        self.dials.len()
+    }
+
+    fn remedy_of(&self, gene: usize) -> usize {
+        self.remedy_of_gene[gene]
+    }
+
+    fn promise(&self, parent: &Changes, remedy: usize) -> f64 {
+        // A remedy that helps is as worth adjusting as a sure cure is worth trying.
+        if parent.keys().any(|gene| self.remedy_of(*gene) == remedy) {
+            return 1.0;
+        }
+        let of_dial = |dial: &Dial<'_>| {
+            let weights =
+                dial.genes().map(|(position, gene)| gene.weight * self.relevance[position]);
+            dial.setting().weight * weights.fold(0.0, f64::max)
+        };
+        let expected: f64 = self.dials[remedy].iter().map(of_dial).sum();
+
+        // The table's weights span four decades, and are only a guess. The root lets the first
+        // mutation of an unlikely remedy come before the tenth of a likely one.
+        expected.sqrt().sqrt().max(f64::EPSILON) / f64::from(1 + self.idle[remedy])
+    }
+
+    fn mutants(&self, parent: &Changes, remedy: usize) -> Vec<Changes> {
+        let mut lists = Vec::new();
+        for dial in &self.dials[remedy] {
+            let is_changed = !dial.part(parent).is_empty();
+            lists.push(if is_changed {
+                self.adjustments(dial, parent)
+            } else {
+                self.additions(dial, parent)
+            });
+        }
+        lists.insert(lists.len().min(1), self.joint_changes(parent, remedy));
+        lists.push(
+            [vec![self.without(parent, remedy)], self.narrowed(parent, remedy, None)].concat(),
+        );
+
+        let mut seen = BTreeSet::from([parent.clone()]);
+        for list in &mut lists {
+            list.retain(|mutant| seen.insert(mutant.clone()));
+        }
+        interleaved(lists)
+    }
+
+    fn complete(&self, child: &Changes, parent: &Changes, tries: u32) -> Option<Changes> {
+        let genes = &self.space.genes;
+        let is_new = |gene: &&usize| {
+            parent.keys().all(|old| genes[*old].setting.name != genes[**gene].setting.name)
+        };
+        let accompanied = |with_companions: bool| {
+            let mut changes = child.clone();
+            for gene in child.keys().filter(is_new) {
+                self.accompany(&mut changes, *gene, with_companions);
+            }
+            changes
+        };
+
+        // Companions often help, but may do harm. So a mutation has them on every other try.
+        let mut forms = [tries.is_multiple_of(2), false].into_iter().map(accompanied);
+        let changes = forms
+            .find(|changes| self.space.is_valid(changes))
+            .unwrap_or_else(|| self.space.valid_part_beside(child, parent));
+
+        let is_same = changes.len() >= parent.len() && self.space.are_equivalent(&changes, parent);
+        (!is_same && self.space.is_valid(&changes)).then_some(changes)
+    }
+}
+
+/// A candidate with further changes.
+fn with(parent: &Changes, part: Changes) -> Changes {
+    parent.clone().into_iter().chain(part).collect()
+}
+
+/// A candidate with each other value of a choice, in all places; nothing for a number.
+fn other_choices(dial: &Dial<'_>, changes: &Changes) -> impl Iterator<Item = Changes> {
+    let values = dial.widest().values.iter().rev().filter(|_| !dial.is_ordered());
+    let children = values.map(|value| dial.replaced(changes, dial.everywhere(*value)));
+    children.filter(move |child| child != changes)
+}
+
+/// The first item of each list, then the second of each, and so on.
+fn interleaved<T>(lists: Vec<Vec<T>>) -> Vec<T> {
+    let mut ranked: Vec<(usize, T)> =
+        lists.into_iter().flat_map(|list| list.into_iter().enumerate()).collect();
+    ranked.shared_sort_by_key(|(rank, _)| *rank);
+    ranked.into_iter().map(|(_, item)| item).collect()
+}
+
+/// Values that lead away from the baseline's, in an order that covers their range early: the
+/// middle, the far end, and then the middles of ever smaller parts.
+fn coarse_to_fine(values: &[Value]) -> Vec<Value> {
+    let Some(last) = values.len().checked_sub(1) else { return Vec::new() };
+    let mut order = vec![last / 2, last];
+    let mut parts = 4;
+    while parts <= 4 * values.len() {
+        order.extend((1..parts).step_by(2).rev().map(|part| part * values.len() / parts));
+        parts *= 2;
+    }
+
+    let mut seen = BTreeSet::new();
+    order.into_iter().filter(|position| seen.insert(*position)).map(|at| values[at]).collect()
+}
