@@ -280,6 +280,17 @@ fn a_search_drops_the_hasty_probe_that_the_faults_of_the_quickstart_reward() {
 }
 
 #[test]
+#[ignore = "long"]
+fn the_quickstart_campaign_confirms_a_gain_with_few_changes() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_hms"));
+    let command = command.current_dir(folder.path()).args(["evolve", "quickstart", "--json"]);
+    let found = json(&command.output().unwrap());
+    assert_eq!(found["answer"]["verdict"], "confirmed");
+    assert!(found["recommended"]["changes"].as_array().unwrap().len() <= 4);
+}
+
+#[test]
 fn what_would_be_searched_is_shown_and_what_is_wrong_is_rejected() {
     let bench = bench();
     let shown = bench.run(&["--dry-run", "--json"]);

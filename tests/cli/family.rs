@@ -143,8 +143,6 @@ fn a_large_system_is_searched_on_a_scaled_model_and_judged_at_full_size() {
         "150",
         "--genes",
         "outlier",
-        // An ejection does harm if a replica is slow during a surge.
-        "--no-stress",
         "--out",
         "found",
         "--json",

@@ -99,13 +99,14 @@ fn check_patience_of_a_probe(size: &[&str]) {
     let answer =
         bench.hms(&[&["evolve", "my.toml", "--no-stress", "--json"], size].concat()).json();
     let changes = answer["changes"].to_string();
-    assert!(!changes.contains("readiness_timeout"), "{changes}");
+    assert_eq!(answer["verdict"], "confirmed", "{changes}");
+    assert!(changes.contains("pre_stop") && !changes.contains("readiness_timeout"), "{changes}");
     let offered = bench.hms(&["evolve", "my.toml", "--dry-run"]);
     assert!(offered.ok().contains("range 5, 10 (probes.readiness_failure"), "{}", offered.stdout);
 }
 
 #[test]
-fn a_search_keeps_the_patience_of_a_probe() {
+fn a_search_keeps_the_patience_of_a_probe_and_confirms_what_helps_only_in_releases() {
     check_patience_of_a_probe(&["--trials", "40", "--genes", "probes.readiness_timeout_seconds"]);
 }
 

@@ -454,17 +454,30 @@ fn a_stored_run_with_a_script_keeps_its_figures_and_its_script_runs_today() {
 }
 
 #[test]
-fn an_interrupted_search_of_a_release_has_its_tables_and_starts_anew_only_on_request() {
+fn an_interrupted_search_of_a_release_has_its_tables_and_continues_from_its_best_candidate() {
     let bench = extracted("results-3afab48b");
     assert!(bench.hms(&["export", "unfinished", "--table", "history"]).ok().lines().count() > 1);
 
     let search = "evolve stalls.toml --genes supervisor --trials 100 --no-stress";
     let resume = format!("{search} --out unfinished --resume");
     let before = fs::read(bench.path("unfinished/history.parquet")).unwrap();
-    bench.hms(&resume.split(' ').collect::<Vec<_>>()).fails(2, &["version of hms", "--fresh"]);
+    let best = fs::read_to_string(bench.path("unfinished/best/so-far.toml")).unwrap();
+
+    // Another search does not take the folder.
+    let other = format!("{resume} --seed 2");
+    bench.hms(&other.split(' ').collect::<Vec<_>>()).fails(2, &["version of hms", "--fresh"]);
     assert!(fs::read(bench.path("unfinished/history.parquet")).unwrap() == before);
 
-    // Its trials are those of another simulator.
-    let answer = json_of(&bench, &format!("{search} --out unfinished --fresh"));
+    let answer = json_of(&bench, &resume);
+    assert!(fs::read(bench.path("unfinished/history.parquet.old")).unwrap() == before);
+    let history = bench.hms(&["export", "unfinished", "--table", "history", "--format", "jsonl"]);
+    let (_, changes) = best.split_once("\n\n").unwrap();
+    let is_inherited = |line: &str| {
+        let row: serde_json::Value = line.parse().unwrap();
+        row["operator"] == "reuse"
+            && row["overrides"].as_str().map(str::trim) == Some(changes.trim())
+    };
+    assert!(history.ok().lines().any(is_inherited), "{best}\n{}", history.stdout);
+    assert_eq!(json_of(&bench, &resume)["trials_run"], 0);
     assert_eq!(answer["verdict"], "confirmed", "{answer:#}");
 }
