@@ -246,7 +246,7 @@ fn a_campaign_tunes_single_calls_and_its_folder_alone_gives_a_point_and_an_expor
 
 #[test]
 #[ignore = "takes a minute"]
-fn a_search_drops_the_hasty_probe_that_the_faults_of_the_quickstart_reward() {
+fn a_search_softens_the_hasty_probe_that_the_faults_of_the_quickstart_reward() {
     let folder = tempfile::tempdir().unwrap();
     // With no other gene, the search is sure to try that probe.
     let campaign = r#"
@@ -274,9 +274,16 @@ fn a_search_drops_the_hasty_probe_that_the_faults_of_the_quickstart_reward() {
             .unwrap(),
     );
     let dropped = &found["answer"]["dropped"][0];
-    assert!(dropped["changes"].to_string().contains("liveness probe period"), "{dropped}");
+    assert!(dropped["changes"].to_string().contains("probe period 250 ms → 50 ms"), "{dropped}");
     assert!(dropped["setback"]["condition"].to_string().contains("health checks"), "{dropped}");
-    assert!(!found["answer"]["changes"].to_string().contains("probe_every"), "{found}");
+    assert_eq!(dropped["setback"]["severity"], "harm", "{dropped}");
+
+    // The nearest value does no harm under those faults, and a warning names what it costs there.
+    let answer = &found["answer"];
+    assert_eq!(answer["changes"][0]["after"], "100 ms", "{answer}");
+    let cases = answer["stress"]["cases"].as_array().unwrap();
+    assert!(cases.iter().all(|case| case["setback"]["severity"] != "harm"), "{answer}");
+    assert!(found["recommended"]["warnings"].to_string().contains("health checks"), "{found}");
 }
 
 #[test]

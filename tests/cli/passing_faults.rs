@@ -94,26 +94,16 @@ fn less_time_for_a_check_than_the_owner_has_allowed_is_harm() {
     );
 }
 
-fn check_patience_of_a_probe(size: &[&str]) {
+#[test]
+fn a_search_keeps_the_patience_of_a_probe_and_confirms_what_helps_only_in_releases() {
     let bench = imported(&[("pods.yaml", PODS)]);
     let answer =
-        bench.hms(&[&["evolve", "my.toml", "--no-stress", "--json"], size].concat()).json();
+        bench.hms(&["evolve", "my.toml", "--trials", "200", "--no-stress", "--json"]).json();
     let changes = answer["changes"].to_string();
     assert_eq!(answer["verdict"], "confirmed", "{changes}");
     assert!(changes.contains("pre_stop") && !changes.contains("readiness_timeout"), "{changes}");
     let offered = bench.hms(&["evolve", "my.toml", "--dry-run"]);
     assert!(offered.ok().contains("range 5, 10 (probes.readiness_failure"), "{}", offered.stdout);
-}
-
-#[test]
-fn a_search_keeps_the_patience_of_a_probe_and_confirms_what_helps_only_in_releases() {
-    check_patience_of_a_probe(&["--trials", "40", "--genes", "probes.readiness_timeout_seconds"]);
-}
-
-#[test]
-#[ignore = "long"]
-fn a_search_of_all_settings_keeps_the_patience_of_a_probe() {
-    check_patience_of_a_probe(&["--trials", "200"]);
 }
 
 #[test]

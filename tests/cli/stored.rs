@@ -461,7 +461,11 @@ fn an_interrupted_search_of_a_release_has_its_tables_and_continues_from_its_best
     let search = "evolve stalls.toml --genes supervisor --trials 100 --no-stress";
     let resume = format!("{search} --out unfinished --resume");
     let before = fs::read(bench.path("unfinished/history.parquet")).unwrap();
-    let best = fs::read_to_string(bench.path("unfinished/best/so-far.toml")).unwrap();
+
+    // The stored search was stopped before it had a leader, which it would have written like this.
+    let best = "extends = \"full\"\n\nsupervisor.backoff = \"25ms\"\n";
+    fs::create_dir(bench.path("unfinished/best")).unwrap();
+    fs::write(bench.path("unfinished/best/so-far.toml"), best).unwrap();
 
     // Another search does not take the folder.
     let other = format!("{resume} --seed 2");

@@ -367,6 +367,57 @@ fn the_stress_test_protects_delayed_calls_in_a_search_of_all_settings() {
 }
 
 #[test]
+fn a_gain_beyond_a_limit_is_offered_with_a_warning_if_there_is_no_other() {
+    let bench = bench_with(
+        r#"version = 1
+stack = "istio"
+run = { duration = "6s", warmup = "1s" }
+cluster = { nodes = 2 }
+service = [{ name = "web", errors = 0.4 }]
+load = [{ name = "users", service = "web", arrivals = "20/s" }]
+"#,
+    );
+    let ended = bench.hms(&["evolve", "mine.toml", "--genes", "retry", "--trials", "100"]);
+    for words in ["exceed a limit", "attempts per request", "confirmed", "retry on errors off → on"]
+    {
+        assert!(ended.ok().contains(words), "{words}: {}", ended.stdout);
+    }
+}
+
+/// Only a restart cures the gateway, so the quickest probe gains most. It restarts healthy replicas
+/// when their checks are late.
+const HANGING_GATEWAY: &str = r#"
+version = 1
+name = "gateway"
+objectives = ["error_rate"]
+run = { duration = "20s", warmup = "1s", running = true }
+cluster = { nodes = 3 }
+service = [
+  { name = "gateway", startup = "200ms", call = [{ service = "index" }] },
+  { name = "index", startup = "6s" },
+]
+load = [{ name = "users", service = "gateway", arrivals = "5/s", timeout = "300ms" }]
+fault = [{ kind = "hang", at = "4s", for = "30s", target = { service = "gateway" } }]
+"#;
+
+#[test]
+fn a_rejected_winner_keeps_its_safe_part_and_gets_a_milder_value_whose_price_is_named() {
+    let bench = bench_with(HANGING_GATEWAY);
+    let slow = r#"supervisor = { probe_every = "1s", probe_failures = 3, backoff = "2s" }"#;
+    bench.write("slow.toml", &format!("extends = \"default\"\n{slow}\n"));
+    let search = "evolve mine.toml --from slow.toml --genes supervisor --trials 200 --out out";
+    let ended = bench.hms(&search.split(' ').collect::<Vec<_>>());
+
+    let report = fs::read_to_string(bench.path("out/report.md")).unwrap();
+    assert!(report.contains("probe period 1 s → 50 ms. Worse when the health checks"), "{report}");
+
+    let (changes, price) = ended.ok().split_once("Price:").unwrap();
+    assert!(changes.contains("backoff before a restart 2 s → 10 ms"), "{changes}");
+    assert!(changes.contains("probe period 1 s → 250 ms"), "{changes}");
+    assert!(price.contains("Worse when the health checks of gateway"), "{price}");
+}
+
+#[test]
 fn after_the_load_has_changed_a_warm_start_has_the_gain_in_its_first_generation() {
     let bench = with_a_hanging_replica();
     let search = ["evolve", "mine.toml", "--no-stress", "--json", "--trials"];

@@ -72,7 +72,7 @@ pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResu
     let options = SearchOptions { watch: &|step| watch(step) && !is_late(), ..*options };
     let result = run_in(&folder, plan, &options, |trials, surroundings| {
         let mut run = Run::begin(trials, 0, Surroundings { began, pace, ..surroundings })?;
-        run.search.queue(inherited.iter().flat_map(with_parts));
+        run.search.queue(inherited.iter().flat_map(|changes| with_parts(&plan.space, changes)));
         run.perform(&plan.stages)?;
         Ok(run)
     });

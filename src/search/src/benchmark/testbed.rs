@@ -197,3 +197,29 @@ fn scoring_on(trials: &mut Trials<'_>, seeds: &[Seed]) -> Result<Scoring, Stoppe
     let unit = trials.mean(BASELINE, batch).expect("no baseline of a problem fails");
     Ok(Scoring::new(trials.criteria().clone(), unit))
 }
+
+#[cfg(test)]
+mod tests {
+    use hms_machine::Duration;
+    use hms_stack::Value;
+
+    use super::*;
+
+    #[test]
+    fn a_change_that_needs_another_is_left_out_with_it() {
+        let problem = Problem::named("raft-v2").unwrap();
+        let testbed = Testbed::new(problem, Seed(1), &Request::default()).unwrap();
+        let change = |name: &str, millis: u64| {
+            let at = testbed.genes().iter().position(|gene| gene.setting.name == name).unwrap();
+            (at, testbed.genes()[at].nearest_to(Value::Duration(Duration::from_millis(millis))))
+        };
+        let shortest = change("coordination.election_min", 300);
+        let longest = change("coordination.election_max", 400);
+        let both = Changes::from([shortest, longest]);
+        assert!(testbed.is_valid(&both) && !testbed.is_valid(&Changes::from([longest])));
+
+        let space = &testbed.plan.space;
+        assert_eq!(space.without(&both, longest.0), Changes::from([shortest]));
+        assert_eq!(space.without(&both, shortest.0), Changes::new());
+    }
+}

@@ -626,6 +626,19 @@ impl Space {
                 .all(|scenario| !settings::adds_blockage(scenario, &self.baseline, &stack))
     }
 
+    /// Some changes without that of one gene, and without any that conflict with the baseline then.
+    /// For example, an upper limit cannot stay below the baseline's lower one.
+    pub(crate) fn without(&self, changes: &Changes, gene: usize) -> Changes {
+        let mut rest = changes.clone();
+        rest.remove(&gene);
+        if self.apply(&rest).conflicts().is_empty() { rest } else { self.valid_part(&rest) }
+    }
+
+    /// Some changes [`without`](Self::without) each one of them.
+    pub(crate) fn without_each(&self, changes: &Changes) -> Vec<Changes> {
+        changes.keys().map(|gene| self.without(changes, *gene)).collect()
+    }
+
     /// These changes if they are valid together. Otherwise each is kept that fits those before it.
     pub(crate) fn valid_part(&self, changes: &Changes) -> Changes {
         self.valid_part_beside(changes, &Changes::new())
@@ -679,16 +692,6 @@ pub(crate) fn overrides_of(mut changes: Vec<(&Gene, Value)>) -> Vec<Assignment> 
         Reverse(lists_services.then_some(gene.extent().len()))
     });
     changes.into_iter().flat_map(|(gene, value)| gene.overrides(value)).collect()
-}
-
-/// For each change, the others.
-pub(crate) fn without_each(changes: &Changes) -> Vec<Changes> {
-    let without = |gene: &usize| {
-        let mut rest = changes.clone();
-        rest.remove(gene);
-        rest
-    };
-    changes.keys().map(without).collect()
 }
 
 /// The value that all these calls have; `None` if they differ.

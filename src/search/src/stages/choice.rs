@@ -6,7 +6,7 @@ use hms_machine::sort::SharedSort;
 use hms_study::outcomes::Stopped;
 
 use super::{Phase, Run};
-use crate::genes::space::{Changes, without_each};
+use crate::genes::space::Changes;
 use crate::goals::figures::Figures;
 use crate::plan::conditions::Condition;
 use crate::plan::seeds::Sample;
@@ -177,7 +177,8 @@ fn lost_without_each(
 ) -> Result<(f64, Vec<f64>), Stopped> {
     let sample = Sample::new(seeds, &[]);
     let gain = rate_one(trials, scoring, winner, sample)?.gain;
-    let reduced = rate(trials, scoring, &without_each(winner), sample)?;
+    let parts = trials.plan.space.without_each(winner);
+    let reduced = rate(trials, scoring, &parts, sample)?;
     Ok((gain, reduced.iter().map(|rest| gain - rest.gain).collect()))
 }
 
@@ -197,7 +198,7 @@ fn simplify(
     let (_, losses) = lost_without_each(trials, scoring, changes, &cases)?;
 
     let mut doubtful = Vec::new();
-    for (rest, loss) in without_each(changes).into_iter().zip(losses) {
+    for (rest, loss) in plan.space.without_each(changes).into_iter().zip(losses) {
         let earned = loss * cases.len() as f64 / seeds.len() as f64;
         let price = REMEDY_PRICE * (plan.space.size(changes) - plan.space.size(&rest));
         // The rest of the winner's score is the price of what it uses, which may go with a change.

@@ -36,7 +36,7 @@ use self::blame::Blame;
 use self::remedies::SystemRemedies;
 use self::repair::{Hurdle, Mending};
 use crate::genes::rules::Rule;
-use crate::genes::space::{Changes, Space, without_each};
+use crate::genes::space::{Changes, Space};
 use crate::plan::SearchPlan;
 use crate::plan::budget::FINALISTS;
 use crate::plan::conditions::Condition;
@@ -102,6 +102,8 @@ pub(crate) struct Search<'a> {
     effects: BTreeMap<(usize, Seed), f64>,
     /// The remedies that were to blame at a hurdle.
     suspicions: BTreeSet<(usize, Hurdle)>,
+    /// The best child that only exceeds a limit under the scenario's faults.
+    costly: Option<Rated>,
     /// The trials between generations, such as the gate's. They come on top of the budget.
     gate_trials: u64,
     /// The candidates whose results the algorithm waits for, with their ids there.
@@ -182,11 +184,12 @@ impl<'a> Search<'a> {
             parents: BTreeMap::new(),
             effects: BTreeMap::new(),
             suspicions: BTreeSet::new(),
+            costly: None,
             gate_trials: 0,
             pending: Vec::new(),
             trade_offs: trade_offs::all(objectives),
             trade_off: 0,
-            queued: with_parts(&plan.start),
+            queued: with_parts(&plan.space, &plan.start),
             population: vec![Rated {
                 changes: Changes::new(),
                 gain: 0.0,
@@ -254,7 +257,7 @@ impl<'a> Search<'a> {
     pub(crate) fn follow(&mut self, earlier: Course) {
         let last = earlier.steps.last().expect("the baseline is the first step");
         self.queue(last.members.iter().map(|member| member.changes.clone()));
-        self.queue(without_each(&last.leader));
+        self.queue(self.space.without_each(&last.leader));
         let phases = earlier.steps.chunk_by(|step, next| step.phase == next.phase);
         self.queue(phases.map(|steps| steps[steps.len() - 1].leader.clone()));
         self.saved = last.saved;
@@ -290,10 +293,14 @@ impl<'a> Search<'a> {
         &self.population[0].changes
     }
 
-    /// The best members that are worth their price.
+    /// The best members that are worth their price. Without any, it is the best child that exceeds a
+    /// limit: the verdict warns of that, and users may prefer it to no gain at all.
     pub(crate) fn finalists(&self) -> Vec<Changes> {
-        let promising = self.population.iter().filter(|member| member.score > 0.0);
-        promising.take(FINALISTS).map(|member| member.changes.clone()).collect()
+        let mut best = Vec::from_iter(self.population.iter().filter(|member| member.score > 0.0));
+        if best.is_empty() {
+            best.extend(&self.costly);
+        }
+        best.into_iter().take(FINALISTS).map(|member| member.changes.clone()).collect()
     }
 
     fn member(&self, changes: &Changes) -> Option<&Rated> {
@@ -534,7 +541,7 @@ impl<'a> Search<'a> {
 }
 
 /// Some changes together, without each one, and each one alone.
-pub(crate) fn with_parts(changes: &Changes) -> Vec<Changes> {
+pub(crate) fn with_parts(space: &Space, changes: &Changes) -> Vec<Changes> {
     let alone = changes.iter().map(|(gene, value)| Changes::from([(*gene, *value)]));
-    [changes.clone()].into_iter().chain(without_each(changes)).chain(alone).collect()
+    [changes.clone()].into_iter().chain(space.without_each(changes)).chain(alone).collect()
 }

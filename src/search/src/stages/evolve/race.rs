@@ -22,7 +22,7 @@ use crate::plan::method::Part;
 use crate::plan::seeds::Sample;
 use crate::rating::scoring::REMEDY_PRICE;
 use crate::rating::trials::{BASELINE, Trials};
-use crate::rating::{Rated, rank, rate_one};
+use crate::rating::{Obstacle, Rated, rank, rate_one};
 
 /// The second round has so many times the cases of the first.
 const CASES_GROWTH: usize = 3;
@@ -89,6 +89,7 @@ impl Search<'_> {
             }
 
             let rated = rate_one(trials, &self.scoring, &rated.changes, self.full_sample())?;
+            self.note_if_costly(&rated);
             if rated.is_feasible() {
                 self.select_population(vec![rated]);
             } else if blocked.as_ref().is_none_or(|other| rated.score > other.score) {
@@ -96,6 +97,14 @@ impl Search<'_> {
             }
         }
         Ok(blocked.filter(|blocked| blocked.score > self.population[0].score))
+    }
+
+    /// Keeps the best child that only exceeds a limit under the scenario's faults.
+    fn note_if_costly(&mut self, child: &Rated) {
+        let is_costly = matches!(child.obstacle, Some(Obstacle::Limit(Condition::Scenario)));
+        if is_costly && child.score > self.costly.as_ref().map_or(0.0, |best| best.score) {
+            self.costly = Some(child.clone());
+        }
     }
 
     /// The children that may run all cases.

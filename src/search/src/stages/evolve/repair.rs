@@ -101,6 +101,8 @@ impl Search<'_> {
             self.retain(trials, |member| is_part(member) || Some(member) == passed)?;
         }
 
+        // It may be the rejected one, and the gate has to end.
+        self.costly = None;
         self.last_progress = self.trials_used(trials);
         self.share_population();
         self.record_step(trials);

@@ -10,7 +10,7 @@ use hms_study::outcomes::Stopped;
 use hms_study::units::{percent, time_text};
 
 use crate::genes::attempts::{adds_attempts, most_attempts};
-use crate::genes::space::{CALLEES_NAMED, Changes, Gene, Space, without_each};
+use crate::genes::space::{CALLEES_NAMED, Changes, Gene, Space};
 use crate::genes::traced;
 use crate::plan::conditions::Condition;
 use crate::rating::trials::{BASELINE, Trials};
@@ -48,8 +48,7 @@ fn benefit(
     (winner, at): (&Changes, usize),
     [validation, held_out]: [&[Seed]; 2],
 ) -> Result<Option<String>, Stopped> {
-    let mut rest = winner.clone();
-    rest.remove(&at);
+    let rest = space.without(winner, at);
     for kind in helped(trials, [&rest, winner], validation)? {
         let seeds = seeds_of(space, &kind, held_out);
         let size = trials.plan.sizes.verdict;
@@ -75,7 +74,7 @@ pub(crate) fn first_runs(
     [validation, held_out]: [&[Seed]; 2],
 ) -> Result<Vec<(Changes, Vec<Seed>)>, Stopped> {
     let mut runs = Vec::new();
-    for rest in without_each(winner) {
+    for rest in trials.plan.space.without_each(winner) {
         if let Some(kind) = helped(trials, [&rest, winner], validation)?.first() {
             runs.push((rest, seeds_of(&trials.plan.space, kind, held_out)));
         }
