@@ -2,6 +2,7 @@
 
 All begin with the baseline and with random candidates of a few changes, and none pays for a change.
 A candidate becomes the best only if it keeps the limits in all conditions, as in HMS's own search.
+The last one then meets HMS's gate and verdict.
 """
 
 from __future__ import annotations

@@ -16,36 +16,34 @@ from pathlib import Path
 
 import hms
 
-from rivals import RIVALS, Changes
+from rivals import RIVALS
 
-COLUMNS = ["problem", "method", "seed", "trials", *hms.benchmark.Judgement._fields]
-#: A run is judged after so many trials.
-BUDGETS = (100, 200, 400)
+COLUMNS = ["problem", "method", "seed", "trials", *hms.benchmark.Answer._fields]
 FIRST_SEED = 1001
+#: The budget of a long search, which only looks for the reference of a problem.
+LONG_TRIALS = 4000
 RULES = ("rule-of-thumb", "checklist", "shortest-waits", "halved-waits")
 
 Row = dict[str, object]
 
 
 def run_rival(name: str, method: str, seed: int) -> list[Row]:
-    problem = hms.Benchmark(name, seed)
-    best: dict[int, Changes] = {budget: {} for budget in BUDGETS}
-    for used, changes in RIVALS[method](problem, seed, max(BUDGETS)):
-        best.update({budget: changes for budget in BUDGETS if used <= budget})
-    run = {"problem": name, "method": method, "seed": seed}
-    return [
-        {**run, "trials": budget, **problem.judge(best[budget])._asdict()} for budget in BUDGETS
-    ]
+    problem = hms.Benchmark(name, seed, trials=None)
+    *_, (_, best) = RIVALS[method](problem, seed, problem.budget)
+    run = {"problem": name, "method": method, "seed": seed, "trials": problem.budget}
+    return [{**run, **problem.answer(best)._asdict()}]
 
 
 def run_own(name: str, method: str, repetitions: int) -> list[Row]:
-    """A method of `hms bench search`, such as `guided-without-focus`."""
-    algorithm, *parts = method.split("-without-")
+    """A method of `hms bench search`, such as `guided-without-focus` or `guided-long`."""
+    algorithm, *parts = method.removesuffix("-long").split("-without-")
     command = [sys.executable, "-m", "hms", "bench", "search", name, "--json", "--jobs", "1"]
     command += ["--algorithm", algorithm, "--repetitions", str(repetitions)]
     command += [f"--without={part}" for part in parts]
+    if method.endswith("-long"):
+        command += ["--trials", str(LONG_TRIALS)]
     rows: list[Row] = json.loads(subprocess.check_output(command))["rows"]
-    return rows
+    return [{**row, "method": method} for row in rows]
 
 
 def shortened(row: Row) -> Row:
@@ -59,7 +57,7 @@ def main() -> None:
     parser.add_argument("runs", type=Path, help="the CSV file")
     parser.add_argument("--problems", nargs="+", default=hms.Benchmark.problems())
     parser.add_argument("--methods", nargs="+", default=["guided", *RIVALS, *RULES])
-    parser.add_argument("--repetitions", type=int, default=5)
+    parser.add_argument("--repetitions", type=int, default=3)
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     options = parser.parse_args()
     seeds = range(FIRST_SEED, FIRST_SEED + options.repetitions)

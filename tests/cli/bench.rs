@@ -29,26 +29,22 @@ fn what_to_measure_has_to_be_said() {
     }
 }
 
-/// The losses after 400 trials in the stored runs of the search benchmark, with their problems.
-fn stored_losses(method: &str) -> Vec<(&'static str, f64)> {
-    let rows = include_str!("../../experiments/benchmark/runs.csv").lines();
-    let rows = rows.map(|line| Vec::from_iter(line.split(',')));
-    let wanted = rows.filter(|row| row[1..4] == [method, "1001", "400"]);
-    wanted.map(|row| (row[0], row[4].parse().unwrap())).collect()
-}
-
+/// Runs the first repetition of a method, and compares its answers with the stored ones.
 fn assert_as_stored(method: &str, problems: &[&str]) {
     let command = ["bench", "search", "--algorithm", method, "--repetitions", "1", "--json"];
     let measured = Bench::new().hms(&[&command[..], problems].concat()).json();
-    let rows = measured["rows"].as_array().unwrap().iter().filter(|row| row["trials"] == 400);
-    let stored = stored_losses(method);
-    assert_eq!(stored.len(), 12);
-    assert_eq!(rows.clone().count(), if problems.is_empty() { 12 } else { problems.len() });
+    let rows = measured["rows"].as_array().unwrap();
+    assert_eq!(rows.len(), problems.len());
+
     for row in rows {
-        let (problem, loss) =
-            stored.iter().find(|(problem, _)| row["problem"] == *problem).unwrap();
+        let problem = row["problem"].as_str().unwrap();
+        let start = format!("{problem},{method},1001,");
+        let mut stored = include_str!("../../experiments/benchmark/runs.csv").lines();
+        let line = stored.find(|line| line.starts_with(&start)).unwrap();
+        let loss: f64 = line.split(',').nth(4).unwrap().parse().unwrap();
         let own = row["loss"].as_f64().unwrap();
         assert!((own / loss - 1.0).abs() < 1e-4, "{method} on {problem}: {own}, stored {loss}");
+        assert!(line.contains(&format!(",{},", row["trials_used"])), "{row} and {line}");
     }
 }
 
@@ -56,8 +52,8 @@ fn assert_as_stored(method: &str, problems: &[&str]) {
 #[test]
 #[ignore = "takes a minute"]
 fn the_stored_runs_of_the_search_benchmark_are_those_of_this_program() {
-    assert_as_stored("rule-of-thumb", &[]);
-    assert_as_stored("guided", &["gossip-v1", "nginx-v1"]);
+    assert_as_stored("rule-of-thumb", &["overload-v2", "envoy-v1"]);
+    assert_as_stored("guided", &["hangs-v2", "nginx-v1"]);
 }
 
 #[test]

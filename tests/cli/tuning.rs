@@ -373,7 +373,8 @@ fn a_gain_beyond_a_limit_is_offered_with_a_warning_if_there_is_no_other() {
 stack = "istio"
 run = { duration = "6s", warmup = "1s" }
 cluster = { nodes = 2 }
-service = [{ name = "web", errors = 0.4 }]
+service = [{ name = "web" }]
+fault = [{ kind = "gray", at = "2s", errors = 0.5, target = { service = "web" } }]
 load = [{ name = "users", service = "web", arrivals = "20/s" }]
 "#,
     );

@@ -44,17 +44,36 @@ class Judgement(NamedTuple):
     changes: int
 
 
+class Answer(NamedTuple):
+    """What is recommended in the end, on fresh seeds. The loss is at least 1 if it does `harm` there.
+
+    `trials_used` counts those of `measure`, of the gate and of the verdict. `advice` has the changes in words.
+    """
+
+    loss: float
+    value: float
+    baseline: float
+    feasible: bool
+    changes: int
+    harm: str | None
+    trials_used: int
+    advice: str
+
+
 class Benchmark:
-    """One of `Benchmark.problems()`, with the search seeds of one repetition. The stored runs have the seeds 1001 to 1005.
+    """One of `Benchmark.problems()`, with the search seeds of one repetition. The stored runs have the seeds 1001 to 1003.
 
     Attributes:
         genes: What a candidate may change.
+        budget: The trials that a method may take with `measure`. With `trials=None`, it is the default of `hms evolve`.
         cases: The number of search seeds.
         usual_cases: How many of them a leader of HMS's own search has run at least.
     """
 
-    def __init__(self, problem: str, seed: int = 1001) -> None:
-        self._native = _native.Benchmark(problem, as_seed(seed))
+    def __init__(self, problem: str, seed: int = 1001, *, trials: int | None = 400) -> None:
+        budget = None if trials is None else whole("trials", trials, 1, 1_000_000)
+        self._native = _native.Benchmark(problem, as_seed(seed), budget)
+        self.budget = self._native.budget()
         self._name = problem
         self.genes = [
             Gene(name, Value(*baseline), [Value(*value) for value in values]) for name, baseline, values in self._native.genes()
@@ -71,7 +90,7 @@ class Benchmark:
 
     @property
     def trials(self) -> int:
-        """The trials that `measure` has taken, those of the baseline included. None counts twice. A run may take 400."""
+        """The trials that `measure` has taken, those of the baseline included. None counts twice."""
         return self._native.trials()
 
     def is_valid(self, changes: Changes) -> bool:
@@ -99,6 +118,11 @@ class Benchmark:
     def judge(self, changes: Changes) -> Judgement:
         """Run a result on the fresh seeds, which are the same for all methods. Do not choose among candidates by it."""
         return Judgement(*self._native.judge(_positions(changes)), len(changes))
+
+    def answer(self, changes: Changes) -> Answer:
+        """Prune, repair and confirm a method's best candidate as `hms evolve` does, and judge what is then recommended."""
+        judged, details = self._native.answer(_positions(changes))
+        return Answer(*judged, *details)
 
 
 def _positions(changes: Changes) -> dict[int, int]:

@@ -2,8 +2,8 @@
 
 use hms_inputs::parameters::number;
 use hms_machine::Seed;
-use hms_search::benchmark::{Candidate, PROBLEMS, Problem, TRIALS, Testbed};
-use hms_search::{Cache, Gene, Request, Stopped};
+use hms_search::benchmark::{Answer, Candidate, PROBLEMS, Problem, Testbed};
+use hms_search::{Cache, Gene, Request};
 use hms_study::outcomes::Table;
 use pyo3::prelude::*;
 
@@ -12,6 +12,9 @@ use crate::signals::interruptible;
 
 /// A value in words, and as a number if it is one.
 type Level = (String, Option<f64>);
+/// See `judge` and `answer`.
+type Judged = (f64, f64, f64, bool);
+type Details = (usize, Option<String>, u64, String);
 
 #[pyclass]
 pub(crate) struct Benchmark {
@@ -20,10 +23,10 @@ pub(crate) struct Benchmark {
 }
 
 /// Does some work with trials on one thread, until Python is interrupted.
-fn with_table<T: Send>(
+fn with_table<T: Send, E: std::fmt::Display>(
     py: Python<'_>,
     cache: &Cache,
-    work: impl FnOnce(&Table<'_>) -> Result<T, Stopped> + Send,
+    work: impl FnOnce(&Table<'_>) -> Result<T, E> + Send,
 ) -> PyResult<T> {
     interruptible(py, |go_on| {
         let watch = |_| go_on();
@@ -47,10 +50,11 @@ impl Benchmark {
 #[pymethods]
 impl Benchmark {
     #[new]
-    fn new(problem: &str, seed: u64) -> PyResult<Benchmark> {
+    #[pyo3(signature = (problem, seed, trials))]
+    fn new(problem: &str, seed: u64, trials: Option<u64>) -> PyResult<Benchmark> {
         let problem = Problem::named(problem).map_err(invalid)?;
         // The budget decides how many cases there are.
-        let request = Request { trials: Some(TRIALS), ..Request::default() };
+        let request = Request { trials, ..Request::default() };
         let testbed = Testbed::new(problem, Seed(seed), &request).map_err(failed)?;
         Ok(Benchmark { testbed, cache: Cache::new() })
     }
@@ -72,6 +76,10 @@ impl Benchmark {
     /// All of them, and those that our own search runs at least.
     fn cases(&self) -> (usize, usize) {
         (self.testbed.cases(), self.testbed.usual_cases())
+    }
+
+    fn budget(&self) -> u64 {
+        self.testbed.budget()
     }
 
     fn trials(&self) -> usize {
@@ -102,9 +110,19 @@ impl Benchmark {
     }
 
     /// The loss, the objective, the baseline's, and whether it is feasible.
-    fn judge(&self, py: Python<'_>, candidate: Candidate) -> PyResult<(f64, f64, f64, bool)> {
+    fn judge(&self, py: Python<'_>, candidate: Candidate) -> PyResult<Judged> {
         self.check(&candidate)?;
         let judged = with_table(py, &self.cache, |table| self.testbed.judge(table, &candidate))?;
         Ok((judged.loss, judged.value, judged.baseline, judged.feasible))
+    }
+
+    /// The same for what is recommended of a method's best candidate, and then the number of its
+    /// changes, its harm, its trials and its changes in words.
+    fn answer(&self, py: Python<'_>, candidate: Candidate) -> PyResult<(Judged, Details)> {
+        self.check(&candidate)?;
+        let answer = with_table(py, &self.cache, |table| self.testbed.answer(table, &candidate))?;
+        let Answer { judgement, harm, trials_used, advice } = answer;
+        let judged = (judgement.loss, judgement.value, judgement.baseline, judgement.feasible);
+        Ok((judged, (judgement.changes, harm, trials_used, advice)))
     }
 }

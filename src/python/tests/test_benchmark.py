@@ -27,6 +27,16 @@ def test_no_trial_counts_twice_and_those_of_the_baseline_count_too() -> None:
     assert rows[0]["baseline"] == judged.baseline
 
 
+def test_the_best_candidate_of_a_rival_is_repaired_at_the_gate_before_it_is_judged() -> None:
+    problem = hms.Benchmark("calls-v2", trials=100)
+    assert (problem.budget, hms.Benchmark("nginx-v1", trials=None).budget) == (100, 2000)
+    position, gene = next((at, gene) for at, gene in enumerate(problem.genes) if gene.name == "web → prices: timeout")
+    hasty = {position: [value.text for value in gene.values].index("150 ms")}
+    answer = problem.answer(hasty)
+    assert answer.loss < 1 and "web → prices: timeout" in answer.advice and "150 ms" not in answer.advice
+    assert answer.trials_used > 100
+
+
 def test_what_is_not_valid_is_refused_and_can_be_repaired() -> None:
     problem = hms.Benchmark("gossip-v1")
     assert problem.repair({0: 0, 999: 0}) == {0: 0}
@@ -34,7 +44,7 @@ def test_what_is_not_valid_is_refused_and_can_be_repaired() -> None:
         problem.measure({0: 999}, [0])
     with pytest.raises(hms.InputError, match="from 0 to 29"):
         problem.measure({}, [30])
-    with pytest.raises(hms.InputError, match="name one of stalls-v1"):
+    with pytest.raises(hms.InputError, match="name one of stalls-v2"):
         hms.Benchmark("stalls")
 
 
