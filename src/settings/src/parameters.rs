@@ -68,7 +68,9 @@ pub fn with_values(configuration: &Configuration, values: &[(&str, Value)]) -> C
         }
     }
     let mut changed = configuration.clone();
-    changed.walk(&mut Assign(values));
+    if !values.is_empty() {
+        changed.walk(&mut Assign(values));
+    }
     changed
 }
 

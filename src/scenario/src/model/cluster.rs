@@ -39,6 +39,7 @@ impl Cluster {
     }
 
     /// From when until when a host is off because it has not joined, or has left.
+    #[inline]
     pub fn absences(&self, node: NodeId) -> Vec<std::ops::Range<Instant>> {
         let mut absences = Vec::new();
         let mut since = None;

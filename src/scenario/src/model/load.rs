@@ -34,6 +34,7 @@ pub struct Load {
 
 impl Load {
     /// Timeouts and retries of the clients for one operation.
+    #[inline]
     pub fn policy_of(&self, operation: usize) -> &CallPolicy {
         let part = self.mix.iter().find(|part| part.operation == operation);
         part.and_then(|part| part.policy.as_ref()).unwrap_or(&self.policy)
@@ -41,6 +42,7 @@ impl Load {
 
     /// How long a client waits for one operation. An override can make it give up sooner than the
     /// user would, but not later.
+    #[inline]
     pub fn deadline_of(&self, operation: usize) -> Duration {
         self.policy_of(operation)
             .deadline

@@ -3,6 +3,9 @@
 //! The model describes the cluster, the work that arrives and the faults, and nothing about the
 //! stack under test. Only [`crate::parse`] makes it, so the simulator uses its values without
 //! checking them again. Distributions of time are over nanoseconds.
+//!
+//! The dev build does not optimize this crate. What the simulator calls for each request is
+//! `#[inline]`, so that it is optimized there.
 
 mod cache;
 mod cluster;

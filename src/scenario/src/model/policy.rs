@@ -59,29 +59,35 @@ impl CallPolicy {
     }
 
     /// Whether the call can be sent again after it may have arrived.
+    #[inline]
     pub fn may_repeat(&self) -> bool {
         self.idempotent || self.proxy.repeats_writes
     }
 
     /// The stated deadline, or else the sum of the timeouts and backoffs of all stated attempts. A
     /// load's clients wait this long.
+    #[inline]
     pub fn longest(&self) -> Duration {
         let retries = self.retries.unwrap_or(0);
         let timeouts = self.timeout.saturating_mul(u64::from(retries) + 1);
-        self.deadline.unwrap_or_else(|| {
-            timeouts.saturating_add(self.backoff.unwrap_or_default().total(retries))
-        })
+        match self.deadline {
+            Some(deadline) => deadline,
+            None if retries == 0 => timeouts,
+            None => timeouts.saturating_add(self.backoff.unwrap_or_default().total(retries)),
+        }
     }
 
     /// When a service gives up a call that it makes at `now`, for a request that must complete by
     /// `request_deadline`. Without a deadline of its own the call may take as long as the request:
     /// only the stack knows its attempts, backoffs and queues.
+    #[inline]
     pub fn deadline_from(&self, now: Instant, request_deadline: Instant) -> Instant {
         self.deadline
             .map_or(request_deadline, |deadline| now.saturating_add(deadline).min(request_deadline))
     }
 
     /// [`CallPolicy::deadline_from`] if the service passes deadlines on.
+    #[inline]
     pub fn deadline_within(
         &self,
         now: Instant,
@@ -96,6 +102,7 @@ impl CallPolicy {
 
     /// When a service gives up a call that it makes at `now` and which no request's deadline
     /// limits.
+    #[inline]
     pub fn deadline_without_request(&self, now: Instant) -> Instant {
         // A call has to end some time. This is room for the most attempts that a stack makes by
         // itself, and for its backoffs.
@@ -106,6 +113,7 @@ impl CallPolicy {
     }
 
     /// What the stack is told about a call of `caller` to the callee's `operation`.
+    #[inline]
     pub fn site(&self, caller: CallSource, operation: u32) -> CallSite {
         let mut site = CallSite::new(caller, operation);
         site.attempts_max = self.retries.map(|retries| retries.saturating_add(1));
@@ -143,6 +151,7 @@ impl Backoff {
         Backoff { base: Duration::ZERO, factor: 1.0, max: Duration::ZERO, jitter: Ratio::ZERO };
 
     /// The longest that the backoffs before this many retries take together.
+    #[inline]
     fn total(&self, retries: u32) -> Duration {
         // A backoff that no longer grows is the same for all retries that are left.
         const GROWING: u32 = 1_000;

@@ -30,6 +30,7 @@ pub struct Server {
 
 impl Server {
     /// What it does when a caller has given up, stated or not.
+    #[inline]
     pub fn when_abandoned(&self) -> Abandoned {
         let of_protocol = (self.protocol == Some(Protocol::Grpc)).then_some(Abandoned::Cancel);
         self.abandoned.or(of_protocol).unwrap_or(self.deployment.abandoned)

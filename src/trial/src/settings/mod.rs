@@ -20,7 +20,7 @@ mod workloads;
 mod writes;
 
 use std::fmt::Write as _;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use hms_machine::ServiceId;
 use hms_scenario::model::{Scenario, Service};
@@ -37,11 +37,15 @@ pub(crate) use workloads::is_real;
 pub use workloads::replaces_pods;
 pub use writes::repeated_writes;
 
+/// The parameters of a stack without a script, in the order in which a configuration visits them.
+pub(crate) static TUNABLES: LazyLock<Vec<Tunable>> = LazyLock::new(|| {
+    let parameters = document::parameters(&Configuration::default());
+    parameters.into_iter().map(|(tunable, _)| tunable).collect()
+});
+
 /// The declaration of a setting: any parameter of the stack, or one of [`SCENARIO_SETTINGS`].
 pub fn tunable(name: &str) -> Option<Tunable> {
-    let of_stack =
-        document::parameters(&Configuration::default()).into_iter().map(|(tunable, _)| tunable);
-    of_stack.chain(SCENARIO_SETTINGS).find(|tunable| tunable.name == name)
+    TUNABLES.iter().chain(&SCENARIO_SETTINGS).find(|tunable| tunable.name == name).copied()
 }
 
 /// The stack with one more override, as if it were the last table of its file. It wins over all

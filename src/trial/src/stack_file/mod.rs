@@ -9,13 +9,14 @@ mod tests;
 
 use hms_machine::system::System;
 use std::fmt::Write as _;
+use std::sync::LazyLock;
 
 use hms_scenario::Problem;
 use hms_stack::document::parameters;
 use hms_stack::{Configuration, Tunable, Value, Visitor};
 
 use crate::literal::literal;
-use crate::settings::render_tables;
+use crate::settings::{TUNABLES, render_tables};
 
 pub use extends::{FindParent, StackError, StackFiles, StackText};
 pub use script::{SCRIPT_ENDING, render_script};
@@ -61,33 +62,19 @@ pub fn parse_stack(text: &str) -> Result<Configuration, Vec<Problem>> {
 pub fn render_stack(configuration: &Configuration) -> String {
     struct Write {
         text: String,
-        component: String,
+        leads: std::slice::Iter<'static, String>,
     }
     impl Visitor for Write {
-        fn visit(&mut self, tunable: &Tunable, value: &mut Value) {
-            let (component, parameter) = split(tunable.name);
-            if component != self.component {
-                let _ = write!(self.text, "\n[{component}]\n");
-                component.clone_into(&mut self.component);
-            }
-            let range = match tunable.default {
-                Value::Switch(_) => format!("default {}", tunable.default),
-                Value::Choice(_) => {
-                    format!("{}; default {}", tunable.choices.join(", "), tunable.default)
-                }
-                Value::Duration(_) | Value::Integer(_) | Value::Real(_) => {
-                    format!("{} to {}, default {}", tunable.low, tunable.high, tunable.default)
-                }
-            };
-            let _ = writeln!(
-                self.text,
-                "# {} ({range})\n{parameter} = {}",
-                tunable.help,
-                literal(*value)
-            );
+        fn visit(&mut self, _: &Tunable, value: &mut Value) {
+            self.text += self.leads.next().expect("every configuration has the same parameters");
+            self.text += &literal(*value);
+            self.text.push('\n');
         }
     }
-    let mut write = Write { text: format!("version = {VERSION}\n"), component: String::new() };
+
+    // A search renders each of its candidates, and only the values differ.
+    static LEADS: LazyLock<Vec<String>> = LazyLock::new(leads_of_values);
+    let mut write = Write { text: format!("version = {VERSION}\n"), leads: LEADS.iter() };
     if !configuration.systems.is_empty() {
         let _ =
             writeln!(write.text, "system = {}", toml::Value::from(configuration.systems.to_vec()));
@@ -122,6 +109,31 @@ pub fn render_changes(base: &Configuration, configuration: &Configuration) -> St
         let _ = write!(text, "\n{}", render_tables(configuration.overrides.tables()));
     }
     text
+}
+
+/// For each parameter, the text before its value: the heading of a new component, a comment and its
+/// name.
+fn leads_of_values() -> Vec<String> {
+    let mut leads = Vec::new();
+    let mut last_component = "";
+    for tunable in TUNABLES.iter() {
+        let (component, parameter) = split(tunable.name);
+        let heading =
+            if component == last_component { String::new() } else { format!("\n[{component}]\n") };
+        last_component = component;
+
+        let range = match tunable.default {
+            Value::Switch(_) => format!("default {}", tunable.default),
+            Value::Choice(_) => {
+                format!("{}; default {}", tunable.choices.join(", "), tunable.default)
+            }
+            Value::Duration(_) | Value::Integer(_) | Value::Real(_) => {
+                format!("{} to {}, default {}", tunable.low, tunable.high, tunable.default)
+            }
+        };
+        leads.push(format!("{heading}# {} ({range})\n{parameter} = ", tunable.help));
+    }
+    leads
 }
 
 fn without_script(configuration: &Configuration) -> Configuration {

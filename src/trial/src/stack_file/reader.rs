@@ -5,12 +5,12 @@ use std::ops::Range;
 
 use hms_scenario::{Problem, parse_time};
 use hms_stack::overrides::{SCENARIO_SETTINGS, Scope};
-use hms_stack::{Configuration, Tunable, Value, document};
+use hms_stack::{Tunable, Value};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::{SYSTEMS, VERSION, script, split};
-use crate::settings::out_of_scope;
+use crate::settings::{TUNABLES, out_of_scope, tunable};
 
 /// The keys at the top of a file that are not components.
 const TOP_KEYS: [&str; 5] = ["version", "extends", "system", "override", script::TABLE];
@@ -56,18 +56,13 @@ pub(super) fn read_file(text: &str) -> Result<Stated, Vec<Problem>> {
                 .with_foreign_signs(text),
         ]
     })?;
-    let tunables = document::parameters(&Configuration::default())
-        .into_iter()
-        .map(|(tunable, _)| tunable)
-        .collect();
-    let mut reader = Reader { text, tunables, problems: Vec::new() };
+    let mut reader = Reader { text, problems: Vec::new() };
     let stated = reader.read_root(root.get_ref());
     if reader.problems.is_empty() { Ok(stated) } else { Err(reader.problems) }
 }
 
 struct Reader<'a> {
     text: &'a str,
-    tunables: Vec<Tunable>,
     problems: Vec<Problem>,
 }
 
@@ -77,11 +72,11 @@ impl Reader<'_> {
     }
 
     fn settings(&self) -> impl Iterator<Item = Tunable> {
-        self.tunables.iter().copied().chain(SCENARIO_SETTINGS)
+        TUNABLES.iter().copied().chain(SCENARIO_SETTINGS)
     }
 
     fn components(&self) -> Vec<&'static str> {
-        self.tunables.iter().map(|tunable| split(tunable.name).0).collect()
+        TUNABLES.iter().map(|tunable| split(tunable.name).0).collect()
     }
 
     fn read_root(&mut self, root: &DeTable<'_>) -> Stated {
@@ -182,8 +177,7 @@ impl Reader<'_> {
         for (key, value) in table {
             let name = key.get_ref().as_ref();
             let path = format!("{component}.{name}");
-            let tunable = self.settings().find(|tunable| tunable.name == path);
-            if let Some(tunable) = tunable {
+            if let Some(tunable) = tunable(&path) {
                 self.read_parameter(&tunable, value, found);
                 continue;
             }

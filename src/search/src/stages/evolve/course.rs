@@ -1,6 +1,6 @@
 //! The record of a search, from which its tables are made: every candidate, and every generation.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hms_evolve::run::Evaluation;
 
@@ -138,12 +138,17 @@ impl Search<'_> {
         let mut course = self.earlier.clone();
         let earlier_candidates = course.candidates.len();
         let earlier_steps = course.steps.len();
+
+        // Many candidates have run the same seeds, and share their baseline and leader.
+        let mut evaluations = BTreeMap::new();
         for tried in &self.history {
             let (seeds, figures) = trials.overall(&tried.changes);
             let run = trials.seeds_run(&tried.changes, self.seeds);
             let [own, baseline, leader] =
-                [&tried.changes, BASELINE, &self.history[tried.leader].changes]
-                    .map(|changes| trials.evaluation(changes, &run));
+                [&tried.changes, BASELINE, &self.history[tried.leader].changes].map(|changes| {
+                    let known = evaluations.entry((changes, run.clone()));
+                    known.or_insert_with(|| trials.evaluation(changes, &run)).clone()
+                });
             // Generations and positions count from the start of the first phase.
             let tried = Tried {
                 generation: earlier_steps.max(earlier_steps.saturating_sub(1) + tried.generation),
