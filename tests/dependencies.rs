@@ -239,24 +239,15 @@ impl Graph {
     }
 }
 
-/// Names of everything that a crate is linked with when it is built for itself. In the build of the
+/// Names of everything that some crates are linked with when only they are built. In the build of the
 /// whole workspace another crate may turn on further features of a shared one (polars turns on
 /// rayon's methods in indexmap), which nothing here calls.
-fn linked_with(name: &str) -> BTreeSet<String> {
-    let arguments = [
-        "tree",
-        "--offline",
-        "--package",
-        name,
-        "--edges",
-        "normal,no-proc-macro",
-        "--prefix",
-        "none",
-        "--format",
-        "{p}",
-    ];
+fn linked_with(crates: &[&str]) -> BTreeSet<String> {
+    let tree = "tree --offline --edges normal,no-proc-macro --prefix none --format {p}";
+    let mut arguments = Vec::from_iter(tree.split(' '));
+    arguments.extend(crates.iter().flat_map(|name| ["--package", name]));
     let text = cargo(&arguments);
-    text.lines().skip(1).filter_map(|line| line.split(' ').next()).map(str::to_owned).collect()
+    text.lines().filter_map(|line| line.split(' ').next()).map(str::to_owned).collect()
 }
 
 pub(crate) fn cargo(arguments: &[&str]) -> String {
@@ -303,11 +294,9 @@ fn the_list_of_allowed_edges_has_no_cycle() {
 
 #[test]
 fn deterministic_crates_are_linked_with_no_thread_clock_or_table() {
-    for name in DETERMINISTIC {
-        let linked = linked_with(name);
-        for banned in BANNED {
-            assert!(!linked.contains(*banned), "{name} is linked with {banned}");
-        }
+    let linked = linked_with(DETERMINISTIC);
+    for banned in BANNED {
+        assert!(!linked.contains(*banned), "`cargo tree --invert {banned}` shows who links it");
     }
 }
 
@@ -320,7 +309,7 @@ fn chrono_is_built_without_its_clock() {
 
 #[test]
 fn the_walk_over_dependencies_sees_what_the_laboratory_is_linked_with() {
-    let linked = linked_with("hms-lab");
+    let linked = linked_with(&["hms-lab"]);
     for name in ["polars", "rayon", "plotters", "hms-machine"] {
         assert!(linked.contains(name), "{name}");
     }

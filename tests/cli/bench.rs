@@ -59,10 +59,10 @@ fn the_stored_runs_of_the_search_benchmark_are_those_of_this_program() {
 #[test]
 fn any_algorithm_runs_on_the_search_benchmark_and_wrong_names_are_refused() {
     let bench = Bench::new();
-    let short = ["bench", "search", "gossip-v1", "--trials", "40", "--repetitions", "1"];
+    let short = ["bench", "search", "stalls-v1", "--trials", "40", "--repetitions", "1"];
     let ended = bench.hms(&[&short[..], &["--algorithm", "nsga2"]].concat());
     let table = ended.ok();
-    assert!(table.contains("worst loss") && table.contains("gossip-v1"), "{table}");
+    assert!(table.contains("worst loss") && table.contains("stalls-v1"), "{table}");
     bench.hms(&["bench", "search", "gossip"]).fails(2, &["gossip-v1"]);
     bench.hms(&[&short[..], &["--algorithm", "best"]].concat()).fails(2, &["name one of guided"]);
     let without = ["--algorithm", "nsga2", "--without", "starts"];

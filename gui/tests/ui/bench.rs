@@ -17,6 +17,9 @@ use crate::ui::fresh::write_search;
 /// Longer than anything takes that is waited for.
 const PATIENCE: Duration = Duration::from_secs(1_800);
 
+/// The frames after which an area has scrolled or unfolded. Each stands for a quarter of a second.
+pub(crate) const ANIMATION: usize = 6;
+
 pub(crate) type Bench = Harness<'static, App>;
 
 /// A scenario of ten seconds, with a crash and a partition.

@@ -9,7 +9,9 @@ use crate::view::search::{Pool, Search};
 use egui::accesskit::Role;
 use egui_kittest::kittest::{NodeT, Queryable};
 
-use crate::ui::bench::{Bench, SCENARIO, bench_with, click, folder, searched, settle, until};
+use crate::ui::bench::{
+    ANIMATION, Bench, SCENARIO, bench_with, click, folder, searched, settle, until,
+};
 
 fn search(bench: &Bench) -> Arc<Search> {
     Arc::clone(bench.state().view.search.as_ref().expect("a search is open"))
@@ -29,7 +31,7 @@ fn brushed(bench: &Bench) -> usize {
 /// Drags from one place to another, both given as shares of a drawing.
 fn drag(bench: &mut Bench, drawing: &str, from: egui::Vec2, to: egui::Vec2) {
     bench.get_by_role_and_label(Role::Image, drawing).scroll_to_me();
-    bench.run_steps(40);
+    bench.run_steps(ANIMATION);
     let area = bench.get_by_role_and_label(Role::Image, drawing).rect();
     let from = area.min + from * area.size();
     let to = area.min + to * area.size();
@@ -157,7 +159,7 @@ fn a_brush_on_an_axis_and_a_frame_in_the_front_leave_the_candidates_that_lie_in_
     assert_eq!(brushed(&bench), all);
     // The first axis stands fifty points from the left; its lower half is what is detected fast.
     bench.get_by_label("Parallel coordinates").scroll_to_me();
-    bench.run_steps(40);
+    bench.run_steps(ANIMATION);
     let first = 50.0 / bench.get_by_label("Parallel coordinates").rect().width();
     drag(&mut bench, "Parallel coordinates", egui::vec2(first, 0.5), egui::vec2(first, 0.93));
     let left = brushed(&bench);
@@ -202,7 +204,7 @@ fn operators_are_shown_on_request() {
     let (_guard, mut bench) = searched(Panel::Evolution);
     assert!(bench.query_by_label("Operators: share of the candidates").is_none());
     bench.get_by_label("How the search worked").click_accesskit();
-    bench.run_steps(30);
+    bench.run_steps(ANIMATION);
     bench.get_by_label("Population: hypervolume");
     bench.get_by_label("Operators: share of the candidates");
     bench.get_by_label("Share that was kept").click_accesskit();

@@ -159,6 +159,11 @@ fn algorithms_are_compared_by_their_convergence() {
         design.repetitions = 2;
         design.trials = 120;
     });
+    // Four searches run hundreds of trials, which are quick behind a proxy and with few requests.
+    let light = bench.state().view.drafts.scenario.text.replace("50/s", "5/s");
+    bench.state_mut().want(Command::Edit(Draft::Scenario, light));
+    bench.state_mut().want(Command::Edit(Draft::Stack, "extends = 'haproxy'".to_owned()));
+    settle(&mut bench);
     press(&mut bench, Role::ComboBox, "What to compare");
     press(&mut bench, Role::Button, "Search algorithms");
     press(&mut bench, Role::CheckBox, "nsga2");

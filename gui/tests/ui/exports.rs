@@ -8,7 +8,7 @@ use crate::panels::Panel;
 use egui::accesskit::Role;
 use egui_kittest::kittest::{NodeT, Queryable};
 
-use crate::ui::bench::{Bench, SCENARIO, bench_with, folder, searched, until};
+use crate::ui::bench::{ANIMATION, Bench, SCENARIO, bench_with, folder, searched, until};
 
 /// An app in which the small scenario was run twice, which saves into a folder.
 fn saving(panel: Panel) -> (tempfile::TempDir, Bench, PathBuf) {
@@ -27,8 +27,7 @@ fn saving(panel: Panel) -> (tempfile::TempDir, Bench, PathBuf) {
 /// Opens the menu of a plot by its label, and saves it in this way.
 fn save_plot(bench: &mut Bench, plot: &str, way: &str) {
     bench.get_by_role_and_label(Role::Image, plot).scroll_to_me();
-    // Scrolling takes a moment.
-    bench.run_steps(40);
+    bench.run_steps(ANIMATION);
     bench.get_by_role_and_label(Role::Image, plot).click_secondary();
     bench.run_steps(4);
     bench.get_by_label(way).click_accesskit();

@@ -191,7 +191,7 @@ fn dropped_traces_and_settings_become_a_patch_without_typing() {
     bench.get_by_label_contains("Imported 1 service. The model matches the traces");
     bench.get_by_label("Service store");
     bench.state_mut().view.request.genes = vec!["retry".to_owned()];
-    limit_trials(&mut bench, 400);
+    limit_trials(&mut bench, 100);
     for button in ["Simulate", "Optimize this", "Start optimization"] {
         click(&mut bench, button);
     }

@@ -4,7 +4,7 @@
 use crate::app::Options;
 use crate::command::Command;
 use crate::panels::Panel;
-use crate::ui::bench::{click, new_user, settle};
+use crate::ui::bench::{ANIMATION, click, new_user, settle};
 use egui_kittest::kittest::Queryable;
 use hms_machine::format::counted;
 use hms_trial::Subject;
@@ -39,7 +39,7 @@ fn look(bench: &mut Bench) {
         format!("{} failed", counted(usize::try_from(failed).expect("they are few"), "request"));
     // Only rows that can be seen are drawn.
     bench.get_by_label(&title).scroll_to_me();
-    bench.run_steps(40);
+    bench.run_steps(ANIMATION);
     assert!(bench.get_all_by_label(&reason).next().is_some(), "{reason}");
 }
 

@@ -1,5 +1,7 @@
 //! Every genome is a valid configuration.
 
+use std::sync::LazyLock;
+
 use hms_inputs::effects::dependencies::DEPENDENCES;
 use hms_inputs::parameters::{number, parameters, value_of, with_values};
 use hms_machine::Seed;
@@ -17,6 +19,10 @@ fn all(reach: f64) -> Genes {
     Genes::new(Configuration::default(), &names(), reach, &[]).unwrap()
 }
 
+/// All genes with the usual reach, and with one that covers their whole ranges.
+static USUAL: LazyLock<Genes> = LazyLock::new(|| all(10.0));
+static WIDE: LazyLock<Genes> = LazyLock::new(|| all(1e9));
+
 fn check(configuration: &Configuration) {
     assert_eq!(configuration.conflicts(), []);
     for (tunable, value) in parameters(configuration) {
@@ -32,7 +38,7 @@ proptest! {
         genome in prop::collection::vec(prop_oneof![8 => 0.0..=1.0f64, 1 => Just(f64::NAN), 1 => -1e9..1e9f64], 0..500),
         wide: bool,
     ) {
-        check(&all(if wide { 1e9 } else { 10.0 }).decode(&genome));
+        check(&if wide { &WIDE } else { &USUAL }.decode(&genome));
     }
 
     #[test]
@@ -56,7 +62,7 @@ proptest! {
 
     #[test]
     fn decoding_what_was_encoded_changes_nothing_more(genome in prop::collection::vec(0.0..=1.0f64, 500)) {
-        let genes = all(10.0);
+        let genes = &*USUAL;
         let once = genes.decode(&genome[..genes.record().genes().len()]);
         let twice = genes.decode(&genes.encode(&once));
         for ((tunable, first), (_, second)) in parameters(&once).into_iter().zip(parameters(&twice)) {

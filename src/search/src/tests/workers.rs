@@ -52,12 +52,14 @@ fn workers_run_all_trials_of_a_campaign_also_those_of_its_presets() {
 
 #[test]
 fn a_search_whose_workers_die_resumes_and_ends_as_on_one_machine() {
-    let scenario = fixture::SCENARIO
-        .replace("[[service]]", "[[service]]\nerrors = 0.3")
-        .replace("50/s", "10/s");
+    let scenario = r#"version = 1
+        run = { duration = "4s", warmup = "1s", running = true }
+        cluster = { nodes = 2 }
+        service = [{ name = "api", replicas = 2, errors = 0.3 }]
+        load = [{ service = "api", arrivals = "20/s" }]"#;
     let genes = vec!["retry.attempts".to_owned()];
     let request = Request { trials: Some(1), genes, no_stress: true, ..Request::default() };
-    let plan = SearchPlan::new(&fixture::inputs_of(&scenario, 1), "default", &request).unwrap();
+    let plan = SearchPlan::new(&fixture::inputs_of(scenario, 1), "default", &request).unwrap();
     let folder = tempfile::tempdir().unwrap();
     let search = |name: &str, opening, workers: Option<&dyn Workers>| {
         let options = SearchOptions {
