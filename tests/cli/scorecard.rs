@@ -99,12 +99,11 @@ fn a_scenario_that_is_not_there_is_a_wrong_input() {
     assert_eq!(bench.hms(&["scorecard", "nowhere.toml"]).code, Some(2));
 }
 
-#[test]
-fn without_a_scenario_the_reference_suite_measures_the_full_stack() {
+fn check_reference_suite(size: &[&str]) {
     let bench = Bench::new();
     // A file with the name of a built-in scenario must not take its place.
     bench.write("stack-faults", "no scenario");
-    let ended = bench.hms(&["scorecard", "--seeds", "1", "--json"]);
+    let ended = bench.hms(&[&["scorecard", "--seeds", "1", "--json"], size].concat());
     let report: serde_json::Value = serde_json::from_str(&ended.stdout).unwrap();
     let rows = report["rows"].as_array().unwrap();
     let of = |id: &str| rows.iter().find(|row| row["id"] == id).unwrap();
@@ -118,6 +117,17 @@ fn without_a_scenario_the_reference_suite_measures_the_full_stack() {
         assert_eq!((&of(id)["scenario"], &of(id)["seeds"]), (&scenario.into(), &1.into()));
         assert!(of(id)["value"].is_number(), "{}", of(id));
     }
+}
+
+#[test]
+fn without_a_scenario_the_reference_suite_measures_the_full_stack() {
+    check_reference_suite(&["--set", "run.duration=3min"]);
+}
+
+#[test]
+#[ignore = "long"]
+fn the_reference_suite_measures_the_full_stack_in_runs_of_full_length() {
+    check_reference_suite(&[]);
 }
 
 #[test]

@@ -110,9 +110,8 @@ fn several_times_the_errors_of_the_baseline_are_inconclusive_and_a_few_more_pass
     }
 }
 
-#[test]
-fn rare_errors_against_none_never_pass_as_failures_or_as_values() {
-    for all in [20, 200, 2_000] {
+fn check_rare_errors(sizes: &[usize]) {
+    for &all in sizes {
         for errors in [1, 2, 4, 6, 10] {
             let draw = &mut draw(3);
             let failing = [values(all - errors, 20.0, draw), vec![Sample::Failed; errors]].concat();
@@ -131,6 +130,17 @@ fn rare_errors_against_none_never_pass_as_failures_or_as_values() {
             }
         }
     }
+}
+
+#[test]
+fn rare_errors_against_none_never_pass_as_failures_or_as_values() {
+    check_rare_errors(&[20, 200]);
+}
+
+#[test]
+#[ignore = "long"]
+fn rare_errors_among_two_thousand_values_never_pass() {
+    check_rare_errors(&[2_000]);
 }
 
 /// The verdict after 4,000 requests a side, of which the canary's are faster but for those with

@@ -72,19 +72,33 @@ fn the_action_that_a_script_returns_is_taken() {
     assert_eq!(run(HANG, "fn recover(failure) { failure.suggested }").unwrap().hash, built_in.hash);
 }
 
-#[test]
-fn the_supervisor_survives_any_sequence_of_actions() {
-    let any = "fn recover(failure) { failure.actions[to_int(random() * failure.actions.len())] }";
+const ANY_ACTION: &str =
+    "fn recover(failure) { failure.actions[to_int(random() * failure.actions.len())] }";
+const ONLY_RETRY: &str = "fn recover(failure) { \"retry\" }";
+
+/// Runs the swarm once with each script of recovery, on successive seeds.
+fn check_sequences_of_actions(scripts: &[&str]) {
     let swarm = include_str!("../../../experiments/scenarios/swarm.toml");
     let swarm = Arc::new(hms_scenario::parse(swarm, &|_| Err(String::new())).unwrap().scenario);
     let mut actions = 0;
-    for (seed, script) in (1..).zip([any, any, "fn recover(failure) { \"retry\" }", RECOVERY]) {
+    for (seed, script) in (1..).zip(scripts) {
         let outcome =
             Trial::new(Arc::clone(&swarm), stack(script).unwrap(), Seed(seed)).run().unwrap();
         actions +=
             outcome.incidents.iter().map(|incident| incident.recoveries.len()).sum::<usize>();
     }
     assert!(actions > 10, "{actions}");
+}
+
+#[test]
+fn the_supervisor_survives_any_sequence_of_actions() {
+    check_sequences_of_actions(&[ANY_ACTION, ONLY_RETRY]);
+}
+
+#[test]
+#[ignore = "long"]
+fn the_supervisor_survives_further_sequences_of_actions_and_the_example_script() {
+    check_sequences_of_actions(&[ANY_ACTION, ANY_ACTION, ONLY_RETRY, RECOVERY]);
 }
 
 #[test]

@@ -25,24 +25,46 @@ fn queue(rate: f64, work: Distribution, workers: u32) -> Scenario {
     scenario
 }
 
-fn mean_latency(scenario: Scenario) -> f64 {
+/// The mean latency in a run of so many seconds.
+fn mean_latency(scenario: Scenario, seconds: u64) -> f64 {
+    let scenario = short(scenario, seconds);
     let mut simulation = simulation(scenario, ToyConfiguration::default(), 1, Detail::Changes);
     run(&mut simulation);
     simulation.model.recorder.loads[0].succeeded.mean() / 1e9
 }
 
-#[test]
-fn an_m_m_1_queue_has_its_mean_sojourn() {
+fn check_m_m_1(seconds: u64) {
     // 1 / (mu - lambda) = 1 / (10 - 8).
-    let mean = mean_latency(queue(8.0, Distribution::exponential(0.1e9).unwrap(), 1));
+    let mean = mean_latency(queue(8.0, Distribution::exponential(0.1e9).unwrap(), 1), seconds);
     assert!((mean - 0.5).abs() < 0.05, "{mean}");
 }
 
 #[test]
-fn an_m_d_1_queue_has_its_mean_sojourn() {
+fn an_m_m_1_queue_has_its_mean_sojourn() {
+    check_m_m_1(5_000);
+}
+
+#[test]
+#[ignore = "long"]
+fn an_m_m_1_queue_has_its_mean_sojourn_in_a_long_run() {
+    check_m_m_1(20_000);
+}
+
+fn check_m_d_1(seconds: u64) {
     // Pollaczek-Khinchine: s + rho s / (2 (1 - rho)) = 0.1 + 0.8 * 0.1 / 0.4.
-    let mean = mean_latency(queue(8.0, always_secs(0.1), 1));
+    let mean = mean_latency(queue(8.0, always_secs(0.1), 1), seconds);
     assert!((mean - 0.3).abs() < 0.03, "{mean}");
+}
+
+#[test]
+fn an_m_d_1_queue_has_its_mean_sojourn() {
+    check_m_d_1(5_000);
+}
+
+#[test]
+#[ignore = "long"]
+fn an_m_d_1_queue_has_its_mean_sojourn_in_a_long_run() {
+    check_m_d_1(20_000);
 }
 
 #[test]

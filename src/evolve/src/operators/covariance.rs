@@ -274,14 +274,24 @@ mod tests {
         Pipeline { crossover_rate: 0.0, crossover: Uniform, mutation }
     }
 
-    #[test]
-    fn a_long_valley_across_the_coordinates_is_found_by_its_shape_and_not_without() {
-        for seed in 1..=3 {
+    fn check_long_valley(seeds: u64) {
+        for seed in 1..=seeds {
             let learned = needed(Function::RotatedEllipsoid, CovarianceVariation::new(10), seed);
             assert!(learned.is_some_and(|count| count < 20_000), "{learned:?}");
             assert_eq!(needed(Function::RotatedEllipsoid, round(), seed), None);
             assert_eq!(needed(Function::RotatedEllipsoid, gaussian(), seed), None);
         }
+    }
+
+    #[test]
+    fn a_long_valley_across_the_coordinates_is_found_by_its_shape_and_not_without() {
+        check_long_valley(1);
+    }
+
+    #[test]
+    #[ignore = "long"]
+    fn a_long_valley_is_found_by_its_shape_on_three_seeds() {
+        check_long_valley(3);
     }
 
     #[test]

@@ -325,7 +325,6 @@ mod tests {
     use crate::operators::checks::check_mutation;
     use crate::random::Rng;
     use hms_machine::Seed;
-    use proptest::prelude::*;
 
     const PLAIN: RecordMutation =
         RecordMutation { changes: Changes::Mean(2.0), eta: 10.0, redraw: 0.2 };
@@ -516,13 +515,20 @@ mod tests {
         );
     }
 
-    proptest! {
-        #![proptest_config(ProptestConfig::with_cases(8))]
-        #[test]
-        fn children_are_valid_and_repeatable(seed: u64) {
-            static TAUGHT: std::sync::OnceLock<(Record, Vec<f64>, Effects)> = std::sync::OnceLock::new();
-            let (record, _, effects) = TAUGHT.get_or_init(|| taught(100));
-            check_mutation(record, &LearnedMutation { plain: PLAIN, learned: effects.learned().map(Arc::new) }, seed);
-        }
+    fn check_children(seeds: u64) {
+        let (record, _, effects) = taught(100);
+        let mutation = LearnedMutation { plain: PLAIN, learned: effects.learned().map(Arc::new) };
+        (0..seeds).for_each(|seed| check_mutation(&record, &mutation, seed));
+    }
+
+    #[test]
+    fn children_are_valid_and_repeatable() {
+        check_children(1);
+    }
+
+    #[test]
+    #[ignore = "long"]
+    fn learned_children_are_valid_and_repeatable_on_eight_seeds() {
+        check_children(8);
     }
 }

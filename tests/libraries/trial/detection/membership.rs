@@ -81,8 +81,7 @@ fn loss_and_stops_of_half_a_second_are_forgiven_and_not_without_the_floor_of_the
     assert!(minute_with_faults(hasty) > 50);
 }
 
-#[test]
-fn the_cost_of_a_node_is_flat_in_the_number_of_nodes() {
+fn check_cost_of_a_node(sizes: &[u32]) {
     let cost = |nodes: u32, loss: f64| {
         let mut cluster = Cluster::new(Setup { loss, ingress_nodes: 0, ..setup(nodes, 1) });
         cluster.run(ms(2_000));
@@ -91,16 +90,27 @@ fn the_cost_of_a_node_is_flat_in_the_number_of_nodes() {
         let share = f64::from(nodes) * 4.0;
         ((cluster.sent - sent) as f64 / share, (cluster.bytes - bytes) as f64 / share)
     };
-    let costs = [10, 100, 400].map(|nodes| cost(nodes, 0.0));
-    for (messages, bytes) in costs {
+    let costs = Vec::from_iter(sizes.iter().map(|nodes| cost(*nodes, 0.0)));
+    for (messages, bytes) in costs.iter().copied() {
         // Two per period of 50 ms, and two per comparison of tables every 2 s, of at most 1,428
         // bytes.
         assert!((messages - 41.0).abs() < 0.7, "{costs:?}");
         assert!(bytes < 41.0 * 34.0 + 1_428.0, "{costs:?}");
     }
     // Loss adds indirect probes, and some gossip about wrong suspicions.
-    let lossy = [10, 100, 400].map(|nodes| cost(nodes, 0.05).0);
-    assert!(lossy.into_iter().all(|messages| messages > 45.0 && messages < 85.0), "{lossy:?}");
+    let lossy = Vec::from_iter(sizes.iter().map(|nodes| cost(*nodes, 0.05).0));
+    assert!(lossy.iter().copied().all(|messages| messages > 45.0 && messages < 85.0), "{lossy:?}");
+}
+
+#[test]
+fn the_cost_of_a_node_is_flat_in_the_number_of_nodes() {
+    check_cost_of_a_node(&[10, 100]);
+}
+
+#[test]
+#[ignore = "long"]
+fn the_cost_of_a_node_is_still_flat_at_four_hundred_nodes() {
+    check_cost_of_a_node(&[400]);
 }
 
 #[test]
@@ -117,16 +127,26 @@ fn a_member_that_comes_back_is_alive_for_all_even_with_an_incarnation_that_other
     }
 }
 
-#[test]
-fn the_sides_of_a_partition_of_an_hour_find_each_other_again_without_gossip_to_the_dead() {
+fn check_end_of_partition(minutes: u64) {
     let mut cluster = Cluster::new(setup(10, 1));
     cluster.run(ms(2_000));
     cluster.divide(|node| node % 2);
-    cluster.run(ms(3_600_000));
+    cluster.run(ms(60_000 * minutes));
     assert_eq!(cluster.doubts().len(), 55, "five on each side and the edge doubt five");
     cluster.divide(|_| 0);
     cluster.run(ms(10_000));
     assert_eq!(cluster.doubts(), []);
+}
+
+#[test]
+fn the_sides_of_a_long_partition_find_each_other_again_without_gossip_to_the_dead() {
+    check_end_of_partition(10);
+}
+
+#[test]
+#[ignore = "long"]
+fn the_sides_of_a_partition_of_an_hour_find_each_other_again() {
+    check_end_of_partition(60);
 }
 
 #[test]

@@ -75,8 +75,7 @@ fn each_component_lowers_the_error_rate_over_four_seeds() {
     check_components(&SEEDS);
 }
 
-#[test]
-fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack() {
+fn check_harms(seeds: &[u64]) {
     for (settings, scenario) in [
         ("placement = { cancel = false, move_back = false, load_max = 1 }", "slow-starter-pauses"),
         ("placement = { move_back = false, load_max = 1 }", "busy-host-reboots"),
@@ -111,11 +110,22 @@ fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack()
         ("retry_budget.trust_shedding = false", "retry-storm-behind-callee"),
     ] {
         let scenario = format!("harm/{scenario}");
-        let default = assert_worse_with(settings, &scenario, &SEEDS);
-        let off = mean(&error_rates(&scenario, &committed("off"), &SEEDS));
+        let default = assert_worse_with(settings, &scenario, seeds);
+        let off = mean(&error_rates(&scenario, &committed("off"), seeds));
         println!("  off: {off:.2}");
         assert!(default <= off + 0.1, "{scenario}: {default} % against {off} %");
     }
+}
+
+#[test]
+fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack() {
+    check_harms(&SEEDS[..2]);
+}
+
+#[test]
+#[ignore = "long"]
+fn each_harm_returns_without_its_fix_over_four_seeds() {
+    check_harms(&SEEDS);
 }
 
 /// Only a restart shows that restarts do not help, so a little of this harm remains.

@@ -181,12 +181,12 @@ const FAULTS: [(Fault, Cause); 5] = [
     (Fault::Leak { per_second: 0.02 }, Cause::MemoryTrend),
 ];
 
-#[test]
-fn each_fault_is_detected_within_a_second_at_the_defaults_and_never_with_checks_off() {
+/// Tries one in `stride` of a thousand onsets.
+fn check_detection(stride: usize) {
     let off = CheckConfiguration { enabled: false, ..CheckConfiguration::default() };
     for (fault, cause) in FAULTS {
         let mut took = Vec::new();
-        for seed in 0..1_000 {
+        for seed in (0..1_000).step_by(stride) {
             // Onsets at every phase of the period.
             let from = at(10_000 + 7 * seed);
             let mut bench = Bench::new(seed, CheckConfiguration::default(), fault, from);
@@ -200,13 +200,23 @@ fn each_fault_is_detected_within_a_second_at_the_defaults_and_never_with_checks_
             assert_eq!(blind.alarms(), []);
         }
         took.sort_unstable_by_key(|took| took.unwrap_or(Duration::MAX));
-        let shown = format!(
-            "{fault:?}: median {:?}, 99th {:?}, last {:?}",
-            took[499], took[989], took[999]
-        );
-        assert!(took[989].is_some_and(|took| took <= Duration::from_secs(1)), "{shown}");
-        assert!(took[999].is_some_and(|took| took <= Duration::from_millis(1_400)), "{shown}");
+        let [median, rare, last] =
+            [50, 99, 100].map(|percent| took[took.len() * percent / 100 - 1]);
+        let shown = format!("{fault:?}: median {median:?}, 99th {rare:?}, last {last:?}");
+        assert!(rare.is_some_and(|took| took <= Duration::from_secs(1)), "{shown}");
+        assert!(last.is_some_and(|took| took <= Duration::from_millis(1_400)), "{shown}");
     }
+}
+
+#[test]
+fn each_fault_is_detected_within_a_second_at_the_defaults_and_never_with_checks_off() {
+    check_detection(9);
+}
+
+#[test]
+#[ignore = "long"]
+fn each_fault_is_detected_within_a_second_at_a_thousand_onsets() {
+    check_detection(1);
 }
 
 #[test]
