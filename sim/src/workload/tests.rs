@@ -198,16 +198,14 @@ fn every_open_load() -> Vec<Arrivals> {
     ]
 }
 
-/// The counts may be off by 1 % on 40 seeds, and by as many standard errors on fewer.
-fn check_surge(seeds: u32) {
+#[test]
+fn a_surge_multiplies_the_arrivals_in_its_window_and_no_others() {
     let surge = [surge(500, 1_000, 2.5)];
-    let tolerance = 0.01 * (40.0 / f64::from(seeds)).sqrt();
     for shape in every_open_load() {
         let load = load("l", shape);
         let counts = |surges: &[Surge]| {
             // Several seeds, since phases make counts of one uncertain.
-            let runs: Vec<_> =
-                (0..seeds).map(|seed| until(1_500, &load, surges, &[], seed.into())).collect();
+            let runs: Vec<_> = (0..40).map(|seed| until(1_500, &load, surges, &[], seed)).collect();
             let times: Vec<_> = runs.iter().flatten().map(|(_, at)| at.as_secs_f64()).collect();
             [(0.0, 500.0), (500.0, 1_000.0), (1_000.0, 1_500.0)]
                 .map(|(from, to)| between(&times, from, to))
@@ -215,23 +213,9 @@ fn check_surge(seeds: u32) {
         let calm = counts(&[]);
         let surged = counts(&surge);
         assert_eq!(surged[0], calm[0], "{load:?}");
-        assert!(
-            (surged[1] / calm[1] / 2.5 - 1.0).abs() < tolerance,
-            "{load:?}: {calm:?} {surged:?}"
-        );
-        assert!((surged[2] / calm[2] - 1.0).abs() < tolerance, "{load:?}: {calm:?} {surged:?}");
+        assert!((surged[1] / calm[1] / 2.5 - 1.0).abs() < 0.01, "{load:?}: {calm:?} {surged:?}");
+        assert!((surged[2] / calm[2] - 1.0).abs() < 0.01, "{load:?}: {calm:?} {surged:?}");
     }
-}
-
-#[test]
-fn a_surge_multiplies_the_arrivals_in_its_window_and_no_others() {
-    check_surge(5);
-}
-
-#[test]
-#[ignore = "long"]
-fn a_surge_multiplies_the_arrivals_to_within_a_percent() {
-    check_surge(40);
 }
 
 #[test]

@@ -359,10 +359,10 @@ impl World {
     }
 }
 
-/// Returns how often the lock was used, and under how many tokens.
-fn check_requests_and_locks(seeds: u64) -> (u64, u64) {
+#[test]
+fn requests_take_effect_once_and_a_lock_has_one_holder_whatever_is_lost() {
     let (mut uses, mut tokens) = (0, 0);
-    for seed in 0..seeds {
+    for seed in 0..30 {
         let mut world = World::new(seed, Clocks::Log);
         world.run(3000);
         assert_eq!(world.checker.breach(), None, "seed {seed}");
@@ -374,19 +374,6 @@ fn check_requests_and_locks(seeds: u64) -> (u64, u64) {
             .max()
             .unwrap_or(0);
     }
-    (uses, tokens)
-}
-
-#[test]
-fn requests_take_effect_once_and_a_lock_has_one_holder_whatever_is_lost() {
-    let (uses, tokens) = check_requests_and_locks(6);
-    assert!(uses > 200 && tokens > 20, "the lock was used {uses} times under {tokens} tokens");
-}
-
-#[test]
-#[ignore = "long"]
-fn requests_take_effect_once_and_a_lock_has_one_holder_on_thirty_seeds() {
-    let (uses, tokens) = check_requests_and_locks(30);
     assert!(uses > 1000 && tokens > 200, "the lock was used {uses} times under {tokens} tokens");
 }
 
@@ -421,6 +408,5 @@ fn leaders_that_trust_their_own_clocks_end_leases_too_early() {
         world.run(3000);
         matches!(world.checker.breach(), Some(Breach::TwoHolders { .. }))
     };
-    // Few seeds show it, so the search starts at one that has.
-    assert!((13..53).any(breaks));
+    assert!((0..40).any(breaks));
 }
