@@ -52,7 +52,7 @@ const LATENCIES: &str = r#"{"status":"success","data":{"resultType":"vector","re
 
 const CAMPAIGN: &str = r#"version = 1
 scenario = "shop.toml"
-replicates = 20
+replicates = 60
 [axes]
 "stack.breaker.enabled" = [true, false]
 "#;
@@ -109,11 +109,11 @@ fn a_shop_is_described_run_changed_swept_interrupted_compared_and_exported() {
     bench.write("breakers.toml", CAMPAIGN);
     interrupted_sweep(&bench).fails(130, &["run the same command to continue"]);
     let resumed = bench.hms(&["sweep", "breakers.toml", "--out", "breakers", "--json"]);
-    assert_eq!((&resumed.json()["measured"], &resumed.json()["missing"]), (&40.into(), &0.into()));
+    assert_eq!((&resumed.json()["measured"], &resumed.json()["missing"]), (&120.into(), &0.into()));
     let compared = bench
         .hms(&["compare", "breakers@0", "breakers@1", "--objective", "availability", "--json"])
         .json();
-    assert_eq!(compared["objectives"]["availability"]["pairs"], 20, "{compared}");
+    assert_eq!(compared["objectives"]["availability"]["pairs"], 60, "{compared}");
 
     let exported = bench.hms(&["export", "latest", "--table", "loads"]).ok().to_owned();
     assert!(exported.contains(",'=1+2,") && !exported.contains(",=1+2"), "{exported}");

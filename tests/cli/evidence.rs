@@ -154,8 +154,7 @@ fn a_missing_readiness_probe_is_named_and_tried() {
     let found = hms(&bench, "review imported.toml --json --set episodes={release=1}").json();
     assert_has(&found["notes"], "No readiness probe: web");
     assert_has(&found["findings"], "probes.readiness false → true");
-    let search =
-        hms(&bench, "evolve imported.toml --genes replicas --trials 30 --no-stress --json").json();
+    let search = hms(&bench, "evolve imported.toml --trials 30 --no-stress --json").json();
     assert_has(&search["next_steps"], "No readiness probe: web");
 }
 
