@@ -92,12 +92,12 @@ fn check_sequences_of_actions(scripts: &[&str]) {
 
 #[test]
 fn the_supervisor_survives_any_sequence_of_actions() {
-    check_sequences_of_actions(&[ANY_ACTION, ONLY_RETRY]);
+    check_sequences_of_actions(&[ANY_ACTION, ONLY_RETRY, RECOVERY]);
 }
 
 #[test]
 #[ignore = "long"]
-fn the_supervisor_survives_further_sequences_of_actions_and_the_example_script() {
+fn the_supervisor_survives_further_sequences_of_actions() {
     check_sequences_of_actions(&[ANY_ACTION, ANY_ACTION, ONLY_RETRY, RECOVERY]);
 }
 

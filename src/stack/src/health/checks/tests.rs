@@ -201,7 +201,7 @@ fn check_detection(stride: usize) {
         }
         took.sort_unstable_by_key(|took| took.unwrap_or(Duration::MAX));
         let [median, rare, last] =
-            [50, 99, 100].map(|percent| took[took.len() * percent / 100 - 1]);
+            [50, 99, 100].map(|percent| took[(took.len() * percent).div_ceil(100) - 1]);
         let shown = format!("{fault:?}: median {median:?}, 99th {rare:?}, last {last:?}");
         assert!(rare.is_some_and(|took| took <= Duration::from_secs(1)), "{shown}");
         assert!(last.is_some_and(|took| took <= Duration::from_millis(1_400)), "{shown}");
