@@ -172,6 +172,12 @@ impl<R: Remedies> OptimalMixing<R> {
         }
     }
 
+    /// Gives every mutation its first chance again. One that added nothing beside a remedy may be
+    /// needed once that remedy has turned out to be infeasible.
+    pub fn forget_tries(&mut self) {
+        self.tries.clear();
+    }
+
     /// The parent of a mutant. While the search makes progress that is the best member; after a
     /// generation without any, it is the winner of a tournament, which the best one wins two times in three.
     fn select_parent(&mut self) -> usize {

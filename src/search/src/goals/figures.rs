@@ -189,3 +189,11 @@ impl Healing {
         })
     }
 }
+
+/// The standard error of the mean of some values; 0 for a single one.
+pub(crate) fn standard_error(values: &[f64]) -> f64 {
+    let count = values.len() as f64;
+    let mean = values.iter().sum::<f64>() / count;
+    let squares: f64 = values.iter().map(|value| (value - mean) * (value - mean)).sum();
+    (squares / (count * (count - 1.0)).max(1.0)).sqrt()
+}

@@ -18,6 +18,8 @@ pub(crate) const FINALISTS: usize = 3;
 pub(crate) const STRESS_FINDINGS_MAX: usize = 3;
 /// The most severe faults of a search, which run more seeds.
 pub(crate) const SUSPECTS: usize = 4;
+/// About the faults that an attack aims at what it has found.
+const AIMED_FAULTS: usize = 20;
 /// About how often the validation seeds are run by the survivors of a scaled model.
 const SURVIVOR_ROUNDS: usize = 12;
 /// Candidates that are rated while the winner's changes are removed one by one: about two rounds of
@@ -44,7 +46,7 @@ impl SearchPlan {
             Check::SingleCases => 4 * SUSPECTED_VALUES * seeds.sensitivity,
             Check::Review => REVIEW_TRIALS + REVIEW_TRIALS_PER_SERVICE * services,
             Check::Stress => {
-                let attack = self.method.attack_faults + SUSPECTS * FAULT_SEEDS;
+                let attack = self.method.attack_faults + AIMED_FAULTS + SUSPECTS * FAULT_SEEDS;
                 2 * (attack + STRESS_FINDINGS_MAX * seeds.stress)
             }
         };

@@ -12,7 +12,7 @@ use super::conditions::Condition;
 use crate::campaign::SearchCampaign;
 use crate::goals::Goals;
 use crate::goals::evaluator::{Combination, combine};
-use crate::goals::figures::Figures;
+use crate::goals::figures::{Figures, standard_error};
 use crate::goals::limits::Constraint;
 use crate::goals::objective::Objective;
 
@@ -27,6 +27,8 @@ pub(crate) struct Criteria {
     pub(crate) second_replicas: f64,
     /// Whether the baseline is HMS's own stack, whose healing the search may change.
     heals: bool,
+    /// A single false alarm in a run, per node and hour. With `None`, chance excuses no event.
+    pub(crate) one_alarm: Option<f64>,
     /// The scenario, if its seeds draw assumed values or episodes. Harm in single cases counts then.
     pub(crate) family: Option<Arc<Scenario>>,
     /// The seconds that a censored time counts as.
@@ -41,6 +43,12 @@ pub(crate) struct Criteria {
     pub(crate) units: Vec<Vec<Option<f64>>>,
 }
 
+/// A single false alarm in a run of a scenario, per node and hour.
+fn one_alarm(scenario: &Scenario) -> f64 {
+    let measured = scenario.run.duration.saturating_sub(scenario.run.warmup);
+    3600.0 / (measured.as_secs_f64() * scenario.cluster.hosts.len() as f64)
+}
+
 impl Criteria {
     pub(crate) fn new(
         inputs: &Inputs,
@@ -50,7 +58,16 @@ impl Criteria {
         let heals = inputs.stack().systems.is_empty();
         let horizon = inputs.scenario().run.duration.as_secs_f64();
         let family = Some(inputs.stated_scenario().clone()).filter(|scenario| scenario.is_family());
-        Criteria { objectives, allows_duplicates, heals, family, horizon, ..Criteria::default() }
+        let one_alarm = Some(one_alarm(inputs.scenario()));
+        Criteria {
+            objectives,
+            allows_duplicates,
+            heals,
+            one_alarm,
+            family,
+            horizon,
+            ..Criteria::default()
+        }
     }
 
     pub(crate) fn of_campaign(campaign: &SearchCampaign) -> Self {
@@ -62,6 +79,7 @@ impl Criteria {
             allows_duplicates: campaign.space.allows_duplicates,
             second_replicas: 0.0,
             heals: campaign.genes.base().systems.is_empty(),
+            one_alarm: Some(one_alarm(campaign.last_scenarios()[0].inputs.scenario())),
             horizon: goals.horizon,
             stated: Some(Arc::new(goals.clone())),
             lifted: written.chain(campaign.unconstrained.iter().cloned()).collect(),
@@ -167,6 +185,27 @@ impl Criteria {
             Condition::Scenario => self.violation_in_scenario(baseline, candidate),
             _ => self.violation(baseline, candidate),
         }
+    }
+
+    /// A candidate's figures over some paired seeds, as the limits see them. False alarms and
+    /// recoveries are rare, so one more of them would exceed a limit, and the seed would decide the
+    /// advice. Their rise counts only beyond its standard error.
+    pub(crate) fn beyond_chance(&self, before: &[Figures], after: &[Figures]) -> Figures {
+        let noise = |limit: Constraint, one_event: f64| {
+            let pairs =
+                before.iter().zip(after).map(|(old, new)| [old, new].map(|run| limit.of(run)));
+            let rises = Vec::from_iter(pairs.clone().map(|[old, new]| new - old));
+            // A storm of events in one run is no chance, so the error of Poisson counts is the most.
+            let of_counts = (one_event * pairs.flatten().sum::<f64>()).sqrt() / rises.len() as f64;
+            standard_error(&rises).min(of_counts)
+        };
+
+        let mut candidate = self.over(after);
+        if let Some((healing, one_alarm)) = candidate.healing.as_mut().zip(self.one_alarm) {
+            healing.false_alarms -= noise(Constraint::FalseAlarms, one_alarm);
+            healing.recoveries -= noise(Constraint::Recoveries, 1.0);
+        }
+        candidate
     }
 
     /// The value of each objective.

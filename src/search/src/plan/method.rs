@@ -22,7 +22,7 @@ const GAINFUL_ONE_IN: usize = 3;
 /// After so many restarts without a new candidate, a campaign has tried all that it can find.
 const RESTARTS_MAX: usize = 8;
 
-/// A search with so many trials shows its leader to the gate halfway. A smaller one would spend more
+/// A search with so many trials shows its leader to the gate early. A smaller one would spend more
 /// trials on that than it has left to use what the gate finds.
 const EARLY_GATE_TRIALS: u64 = 500;
 
@@ -111,8 +111,9 @@ pub(crate) struct Method {
     pub(crate) gainful_one_in: usize,
     /// See [`Search::choice_seeds`](crate::stages::evolve::Search::choice_seeds).
     pub(crate) chooses_on_search_seeds: bool,
+    /// In the order in which they run, the cheapest first.
     pub(crate) checks: Vec<Check>,
-    /// Whether the leader meets these checks halfway through the generations.
+    /// Whether the leader meets these checks once during the generations.
     pub(crate) gates_early: bool,
     /// What the winner may make worse.
     pub(crate) tolerance: Tolerance,
@@ -160,8 +161,8 @@ impl Method {
         let is_reviewed = scenario.episodes.is_some();
         let checks = [
             (Check::SingleCases, is_family),
-            (Check::Review, is_reviewed),
             (Check::Stress, stress),
+            (Check::Review, is_reviewed),
         ];
         let attack_faults =
             (search_trials / TRIALS_PER_ATTACK).clamp(ATTACK_MIN, ATTACK_MAX) as usize;

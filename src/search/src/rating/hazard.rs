@@ -2,21 +2,26 @@
 
 use hms_machine::Seed;
 use hms_stack::Configuration;
-use hms_study::outcomes::{Cases, Figure, Judged, Rise, Severity, Stopped, Table};
+use hms_study::outcomes::{Cases, Figure, Judged, Rise, Stopped, Table};
 
+use super::screening::Stall;
 use crate::plan::conditions::Condition;
 
-/// The worst cases of a setback, on which candidates are tried.
-const CASES: usize = 6;
-/// A candidate passes these cases if its rise, scaled to all cases, is at most this share of the
-/// threshold. It still meets the whole gate before it is recommended.
-const MARGIN: f64 = 0.5;
+/// The worst cases of a setback, on which candidates are tried, and those of them that run first.
+pub(super) const CASES: usize = 6;
+const FIRST_CASES: usize = 2;
+/// A candidate passes these cases if its rise, scaled to all cases, is at most this share of what
+/// the gate rejects. It still meets the whole gate before it is recommended.
+const MARGIN: f64 = 0.9;
 
 /// Where a candidate has failed.
 #[derive(Debug)]
 pub(crate) enum Hazard {
     /// It was worse there, or did harm.
     Setback(Box<WorstCases>),
+    /// The stall of such a setback, at any length. A milder wait escapes the one that has rejected
+    /// a candidate, but may end just before a longer one does.
+    AnyLength(Stall),
     /// It has exceeded a limit on these seeds.
     Limits(Condition, Vec<Seed>),
 }
@@ -26,6 +31,7 @@ impl Hazard {
     pub(crate) fn service(&self) -> Option<usize> {
         match self {
             Hazard::Setback(cases) => cases.service,
+            Hazard::AnyLength(stall) => stall.site.service(),
             Hazard::Limits(..) => None,
         }
     }
@@ -44,34 +50,45 @@ pub(crate) struct WorstCases {
 }
 
 impl WorstCases {
-    /// Keeps the worst cases of a `rise` that has reached the threshold of `limit`.
+    /// Keeps the worst cases of a `rise` that is `size` times what the gate rejects.
     pub(crate) fn new(
         judged: &Judged,
         rise: &Rise,
-        limit: Severity,
+        size: f64,
         service: Option<usize>,
     ) -> WorstCases {
         let (cases, in_worst) = judged.worst_cases(rise, CASES);
-        let size = rise.size(limit).max(rise.size(Severity::Harm)).max(1.0);
         WorstCases {
             cases,
             figure: rise.figure,
             entry: rise.entry,
             rise: in_worst.max(f64::EPSILON),
-            allowed: MARGIN * in_worst.max(0.0) / size,
+            allowed: MARGIN * in_worst.max(0.0) / size.max(1.0),
             service,
         }
     }
 
-    /// The trials that a candidate takes here.
-    pub(super) fn trials(&self) -> usize {
-        self.cases.seeds.len()
-    }
+    /// How much of the setback a stack keeps, 0 if it passes, and the trials that this has taken.
+    pub(super) fn excess(
+        &self,
+        table: &Table<'_>,
+        stack: &Configuration,
+    ) -> Result<(f64, usize), Stopped> {
+        let all = self.cases.seeds.len();
+        let rise_in = |count: usize| {
+            let cases = Cases { seeds: self.cases.seeds[..count].to_vec(), ..self.cases.clone() };
+            Ok(cases.compare(table, stack)?.paired.rise(self.figure, self.entry).by)
+        };
+        let excess = |rise: f64| (rise - self.allowed).max(0.0) / self.rise;
 
-    /// How much of the setback a stack keeps; 0 if it passes.
-    pub(super) fn excess(&self, table: &Table<'_>, stack: &Configuration) -> Result<f64, Stopped> {
-        let paired = self.cases.compare(table, stack)?.paired;
-        let rise = paired.rise(self.figure, self.entry).by;
-        Ok((rise - self.allowed).max(0.0) / self.rise)
+        // Most candidates keep all of the setback or none of it, which the first cases show. But
+        // one collapse or duplicate write is harm, so only all cases can clear those.
+        let first = FIRST_CASES.min(all);
+        let rise = rise_in(first)?;
+        let is_cleared = self.figure == Figure::Errors && rise <= self.allowed / 2.0;
+        if is_cleared || rise >= self.rise {
+            return Ok((excess(rise), first));
+        }
+        Ok((excess(rise_in(all)?), all))
     }
 }

@@ -5,6 +5,7 @@ pub(crate) mod hazard;
 pub(crate) mod objective;
 pub(crate) mod recovery;
 pub(crate) mod scoring;
+pub(crate) mod screening;
 pub(crate) mod trials;
 
 use std::cmp::Ordering;
@@ -39,8 +40,8 @@ pub(crate) struct Rated {
 pub(crate) enum Obstacle {
     /// It exceeds a limit in this condition.
     Limit(Condition),
-    /// It fails in the gate's hazard at this position.
-    Hazard(usize),
+    /// It fails in a hazard of the gate.
+    Hazard,
 }
 
 impl Rated {
@@ -55,7 +56,7 @@ impl Rated {
     }
 
     pub(crate) fn fails_hazard(&self) -> bool {
-        matches!(self.obstacle, Some(Obstacle::Hazard(_)))
+        matches!(self.obstacle, Some(Obstacle::Hazard))
     }
 
     /// Better candidates come first: feasible ones before the others, then by score (after Deb
@@ -101,7 +102,7 @@ pub(crate) fn rate(
             let excess = trials.excess_in_hazard(changes, position)?;
             if excess > 0.0 {
                 rated.violation += excess;
-                rated.obstacle = Some(Obstacle::Hazard(position));
+                rated.obstacle = Some(Obstacle::Hazard);
                 break;
             }
         }
@@ -142,7 +143,7 @@ fn rate_in_conditions(
             rated.violation = f64::INFINITY;
             continue;
         };
-        let violation = scoring.criteria.violation_in(condition, &baseline, &candidate);
+        let violation = trials.known_violation(changes, (condition, seeds));
         if violation > 0.0 {
             rated.violation += violation;
             rated.obstacle = Some(Obstacle::Limit(condition));

@@ -12,10 +12,10 @@ use hms_evolve::run::Evaluation;
 use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
-use hms_study::outcomes::{Cases, Figure, Occasion, Paired, Reading, Size, Stopped, Table};
+use hms_study::outcomes::{Cases, Figure, Occasion, Paired, Reading, Size, Stopped, Table, ranked};
 use hms_study::trials::Measured;
 
-use super::hazard::Hazard;
+use super::hazard::{CASES, Hazard};
 use super::recovery;
 use crate::genes::space::Changes;
 use crate::goals::figures::Figures;
@@ -236,7 +236,13 @@ impl<'a> Trials<'a> {
 
     /// Adds the cases in which the gate has `rejected` a candidate.
     pub(crate) fn add_hazard(&mut self, hazard: Hazard, rejected: &Changes) {
-        self.hazards.push((hazard, BTreeMap::from([(rejected.clone(), 1.0)])));
+        let is_same = |(known, _): &(Hazard, _)| match (known, &hazard) {
+            (Hazard::AnyLength(known), Hazard::AnyLength(new)) => known == new,
+            _ => false,
+        };
+        if !self.hazards.iter().any(is_same) {
+            self.hazards.push((hazard, BTreeMap::from([(rejected.clone(), 1.0)])));
+        }
     }
 
     /// The number of hazards.
@@ -261,9 +267,11 @@ impl<'a> Trials<'a> {
 
         let excess = match hazard {
             Hazard::Setback(cases) => {
-                self.count += cases.trials() as u64;
-                cases.excess(self.table, &self.plan.space.apply(changes))?
+                let (excess, trials) = cases.excess(self.table, &self.plan.space.apply(changes))?;
+                self.count += trials as u64;
+                excess
             }
+            Hazard::AnyLength(stall) => stall.clone().excess(self, changes)?,
             Hazard::Limits(condition, seeds) => {
                 self.violation(changes, (*condition, &seeds.clone()))?
             }
@@ -279,11 +287,33 @@ impl<'a> Trials<'a> {
         batch: (Condition, &[Seed]),
     ) -> Result<f64, Stopped> {
         self.run(std::slice::from_ref(changes), &[batch])?;
-        Ok(match [BASELINE, changes].map(|side| self.mean(side, batch)) {
-            [Ok(before), Ok(after)] => self.criteria.violation_in(batch.0, &before, &after),
+        Ok(self.known_violation(changes, batch))
+    }
+
+    /// The same on seeds that the candidate has run. A baseline that fails leaves nothing to
+    /// compare with, which the verdict reports.
+    pub(crate) fn known_violation(&self, changes: &Changes, batch: (Condition, &[Seed])) -> f64 {
+        match [BASELINE, changes].map(|side| self.figures(side, batch)) {
+            [Ok(before), Ok(after)] => {
+                let candidate = self.criteria.beyond_chance(&before, &after);
+                self.criteria.violation_in(batch.0, &self.criteria.over(&before), &candidate)
+            }
             [Err(_), _] => 0.0,
             [Ok(_), Err(_)] => f64::INFINITY,
-        })
+        }
+    }
+
+    /// The few seeds on which it shows best that a candidate exceeds a limit. It has run them all.
+    pub(crate) fn seeds_beyond_limits(
+        &self,
+        changes: &Changes,
+        (condition, seeds): (Condition, &[Seed]),
+    ) -> Vec<Seed> {
+        let excess = |seed: &Seed| self.known_violation(changes, (condition, &[*seed]));
+        let mut worst = ranked(seeds.iter().copied(), excess);
+        worst.truncate(CASES);
+        let still_shows = self.known_violation(changes, (condition, &worst)) > 0.0;
+        if still_shows { worst } else { seeds.to_vec() }
     }
 
     /// Sets the objectives, which may depend on the first trials of the baseline.
@@ -293,6 +323,11 @@ impl<'a> Trials<'a> {
             let readings = result.clone().map(|observed| observed.readings);
             *result = with_figures(&self.criteria, readings);
         }
+    }
+
+    /// Applies the limits to the plain means from now on, without [`Criteria::beyond_chance`].
+    pub(crate) fn excuse_no_event(&mut self) {
+        self.criteria.one_alarm = None;
     }
 
     pub(crate) fn criteria(&self) -> &Criteria {

@@ -332,20 +332,14 @@ impl Recommendation {
             size: self.size,
         };
         let mut confirmation = hearing.compare(stack)?;
-        let mut setbacks = Vec::from_iter(hearing.judge(stack)?.iter().flat_map(Judged::setbacks));
-        let mut objection = setbacks
-            .iter()
-            .find(|setback| !self.tolerance.allows(setback, Evidence::Other))
-            .cloned();
+        let findings = hearing.judge(stack)?;
+        let mut setbacks = Vec::from_iter(findings.iter().flat_map(Judged::setbacks));
+        let mut objection = self.tolerance.objection(&findings, Evidence::Verdict);
         if scenarios[0].scenario().episodes.is_some() && objection.is_none() {
             let (findings, _) =
                 review(&table, &scenarios[0].with_seed(GATE_SEED), stack, &criteria)?;
-            let found = Vec::from_iter(findings.iter().flat_map(Judged::setbacks));
-            objection = found
-                .iter()
-                .find(|setback| !self.tolerance.allows(setback, Evidence::SingleFault))
-                .cloned();
-            setbacks.extend(found);
+            objection = self.tolerance.objection(&findings, Evidence::Review);
+            setbacks.extend(findings.iter().flat_map(Judged::setbacks));
         }
         confirmation.conclude(setbacks, objection);
         Ok(Verdict {

@@ -1,23 +1,25 @@
 //! Searches for faults under which a candidate is worse than the baseline, and tests them.
 //!
 //! An attack screens each fault on one seed, in a run of the scenario's own length. No fault lasts
-//! more than a third of that run. The counter-cases of the candidate's changes come first.
+//! more than a third of that run. The counter-cases of the candidate's changes come first, then
+//! every site and random pairs, and last the faults that are aimed at what it has found.
+
+use std::collections::BTreeSet;
 
 use hms_evolve::Rng;
-use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
-use hms_study::outcomes::{Figure, Judged, Setback, Stopped};
+use hms_scenario::model::EpisodeKind;
+use hms_study::outcomes::{Figure, Judged, Setback, Stopped, ranked};
 use hms_study::units::percent;
 use serde::{Deserialize, Serialize};
 
-use crate::campaign::settings::FAULT_SEEDS;
 use crate::genes::space::Changes;
 use crate::plan::budget::SUSPECTS;
-use crate::plan::tolerance::Evidence;
+use crate::rating::screening::{FaultRise, Stall};
 use crate::rating::trials::Trials;
-use crate::stress::counter_cases::counter_cases;
+use crate::stress::counter_cases::{SERVICES_MAX, counter_cases};
 use crate::stress::exploration::Exploration;
-use crate::stress::faults::{Faults, Site};
+use crate::stress::faults::{Fault, FaultSpace, Faults, Site, with_fault};
 
 /// The winner against the baseline under faults that the scenario does not have.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -129,66 +131,99 @@ pub(crate) fn find_weaknesses(
     candidate: &Changes,
 ) -> Result<(Vec<Faults>, usize), Stopped> {
     let plan = trials.plan;
-    let seeds = &plan.seeds.of_attack()[..];
     let space = &plan.faults;
     let is_changed =
         |service| candidate.keys().any(|gene| plan.space.genes[*gene].services.contains(&service));
     let mut sites: Vec<Site> = space.sites.clone();
     // Services that the candidate does not change are attacked last.
     sites.shared_sort_by_key(|site| !site.service().is_none_or(is_changed));
+
     let rng = Rng::new(plan.seeds.gate.derive("evolve/attack", 0), 1);
     let mut exploration = Exploration::new(space, &sites, plan.method.attack_faults, rng);
-    exploration.begin_with(counter_cases(space, &plan.space, candidate));
+    let counter_cases = counter_cases(space, &plan.space, candidate);
+    exploration.begin_with(counter_cases.clone());
     exploration.batch = plan.method.attack_batch;
-    // The seed depends on the faults alone, so that later attacks find the baseline's trials.
-    let seed_of = |faults: &Faults| {
-        let position = space.sites.iter().position(|site| *site == faults[0].site);
-        std::slice::from_ref(&seeds[position.unwrap_or(0) % FAULT_SEEDS])
-    };
-    let mut tried = 0;
+
+    let mut tried = Vec::new();
     loop {
         let proposed = exploration.ask();
         if proposed.is_empty() {
             break;
         }
-        let batches = Vec::from_iter(proposed.iter().map(|faults| (faults, seed_of(faults))));
-        for (faults, severity) in proposed.iter().zip(severities(trials, candidate, &batches)?) {
-            exploration.tell(faults.clone(), severity);
+        for rise in trials.screen(candidate, &proposed)? {
+            exploration.tell(rise.faults.clone(), rise.severity());
+            tried.push(rise);
         }
-        tried += proposed.len();
     }
+
+    // Chance seldom draws the worst length of a stall, or the worst second fault.
+    let pairs = with_fewer_replicas(space, &counter_cases, &tried);
+    // In a family each seed is another system, and only some of them lack the spare replica.
+    let mut aimed = match trials.criteria().family {
+        Some(_) => trials.look_closer(candidate, &pairs)?,
+        None => trials.screen(candidate, &pairs)?,
+    };
+    for stall in worst_stalls(tried.iter().chain(&aimed)) {
+        aimed.push(stall.at_worst_length(trials, candidate)?);
+    }
+    aimed.iter().for_each(|rise| exploration.tell(rise.faults.clone(), rise.severity()));
 
     // Single faults have places of their own, since the gate may be stricter with them.
-    let mut batches = Vec::new();
+    let mut suspects = Vec::new();
     for is_single in [true, false] {
-        let suspects = exploration.most_severe().filter(|(_, severity)| *severity > 0.0);
-        let suspects = suspects.filter(|(faults, _)| (faults.len() == 1) == is_single);
-        batches.extend(suspects.take(SUSPECTS).map(|(faults, _)| (faults, seeds)));
+        let severe = exploration.most_severe().filter(|(_, severity)| *severity > 0.0);
+        let severe = severe.filter(|(faults, _)| (faults.len() == 1) == is_single);
+        suspects.extend(severe.take(SUSPECTS).map(|(faults, _)| faults.clone()));
     }
 
-    let mut weaknesses: Vec<_> =
-        severities(trials, candidate, &batches)?.into_iter().zip(batches).collect();
-    weaknesses.retain(|(severity, _)| *severity > 0.0);
-    weaknesses.shared_sort_by(|(first, _), (second, _)| second.total_cmp(first));
-    Ok((weaknesses.into_iter().map(|(_, (faults, _))| faults.clone()).collect(), tried))
+    let worse = trials.look_closer(candidate, &suspects)?.into_iter().filter(|rise| rise.is_worse);
+    let weaknesses = ranked(worse, |rise| rise.size).into_iter().map(|rise| rise.faults);
+    let distinct = BTreeSet::from_iter(tried.iter().chain(&aimed).map(|rise| &rise.faults));
+    Ok((weaknesses.collect(), distinct.len()))
 }
 
-/// Runs a candidate under the faults of each batch, and returns its rise as a multiple of what the
-/// gate rejects; 0 where it is not even worse than the baseline.
-///
-/// In points, the greatest rises are where the baseline fails much too, and those are seldom harm.
-fn severities(
-    trials: &mut Trials<'_>,
-    candidate: &Changes,
-    batches: &[(&Faults, &[Seed])],
-) -> Result<Vec<f64>, Stopped> {
-    trials.run(std::slice::from_ref(candidate), batches)?;
-    let severity = |batch: &(&Faults, &[Seed])| {
-        let limit = trials.plan.method.tolerance.limit(Evidence::under(batch.0));
-        let paired = trials.paired(candidate, *batch);
-        let rises = [Figure::Errors, Figure::Collapse].map(|figure| paired.worst(figure));
-        let reached = rises.iter().filter(|rise| rise.severity().is_some());
-        reached.map(|rise| rise.size(limit)).fold(0.0, f64::max)
+/// The stalls under which a candidate is worst, each site once.
+fn worst_stalls<'r>(rises: impl Iterator<Item = &'r FaultRise>) -> Vec<Stall> {
+    let worst = ranked(rises.filter(|rise| rise.is_worse), |rise| rise.size);
+    let stalls = worst.into_iter().filter_map(|rise| Stall::among(&rise.faults));
+    let mut seen = BTreeSet::new();
+    stalls.filter(|stall| seen.insert(stall.site)).take(SUSPECTS).collect()
+}
+
+/// Spare replicas hide a needless restart or ejection. So the stalls among the counter-cases, and the
+/// worst single faults, are paired with the loss of a replica at their service or at a caller.
+fn with_fewer_replicas(
+    space: &FaultSpace,
+    counter_cases: &[Fault],
+    tried: &[FaultRise],
+) -> Vec<Faults> {
+    let services = &space.original.scenario().services;
+    let with_loss = |fault: Fault, at: usize| {
+        let site = Site { kind: EpisodeKind::Down, at };
+        let can_happen = services[at].replicas > 1 && space.sites.contains(&site);
+        can_happen.then(|| with_fault(vec![fault], Fault::full(site)))
     };
-    Ok(batches.iter().map(severity).collect())
+
+    let stalls = counter_cases.iter().filter(|fault| match fault.site.kind {
+        EpisodeKind::Stall => true,
+        EpisodeKind::ServiceStall => **fault == Fault::full(fault.site),
+        _ => false,
+    });
+    let mut pairs =
+        BTreeSet::from_iter(stalls.filter_map(|fault| with_loss(*fault, fault.site.at)));
+
+    let singles = tried.iter().filter(|rise| rise.faults.len() == 1 && rise.size > 0.0);
+    let worst = ranked(singles, |rise| rise.size).into_iter().map(|rise| rise.faults[0]);
+    let mut seen = BTreeSet::new();
+    for fault in worst.filter(|fault| seen.insert(fault.site)).take(SUSPECTS) {
+        let is_near = |at: &usize| {
+            fault.site.service().is_none_or(|target| {
+                *at == target || services[*at].calls().any(|call| call.service.index() == target)
+            })
+        };
+        let near = (0..services.len()).filter(is_near);
+        pairs.extend(near.filter_map(|at| with_loss(fault, at)).take(SERVICES_MAX));
+    }
+
+    pairs.into_iter().collect()
 }

@@ -198,36 +198,52 @@ fn simplify(
     let (_, losses) = lost_without_each(trials, scoring, changes, &cases)?;
 
     let mut doubtful = Vec::new();
-    for (rest, loss) in plan.space.without_each(changes).into_iter().zip(losses) {
+    for (&gene, loss) in changes.keys().zip(losses) {
+        let rest = plan.space.without(changes, gene);
         let earned = loss * cases.len() as f64 / seeds.len() as f64;
         let price = REMEDY_PRICE * (plan.space.size(changes) - plan.space.size(&rest));
         // The rest of the winner's score is the price of what it uses, which may go with a change.
         let other_prices = winner.gain - winner.score - REMEDY_PRICE * plan.space.size(changes);
         if earned <= price + other_prices.max(0.0) {
-            doubtful.push((earned - price, rest));
+            doubtful.push((earned - price, gene));
         }
     }
     doubtful.shared_sort_by(|(first, _), (second, _)| first.total_cmp(second));
 
     // Removing all at once takes one run of the cases, not one for each change.
-    let mut needed = changes.clone();
-    needed.retain(|gene, _| doubtful.iter().all(|(_, rest)| rest.contains_key(gene)));
-    let at_once = (doubtful.len() > 1).then_some(needed);
-
-    for simpler in at_once.into_iter().chain(doubtful.into_iter().map(|(_, rest)| rest)) {
-        if !simpler.is_empty() && plan.space.is_valid(&simpler) {
-            let in_scenario =
-                rate_one(trials, scoring, &simpler, Sample { others: &[], ..sample })?;
-            if !in_scenario.is_no_worse_than(winner) {
-                continue;
-            }
-            let rated = rate_one(trials, scoring, &simpler, sample)?;
-            if rated.is_no_worse_than(winner) {
-                return Ok(Some(rated));
-            }
-        }
+    let without = |changes: Changes, (_, gene): &(f64, usize)| plan.space.without(&changes, *gene);
+    let needed = doubtful.iter().fold(changes.clone(), without);
+    if let Some(simplest) = rate_if_no_worse(trials, scoring, &needed, winner, sample)? {
+        return Ok(Some(simplest));
     }
-    Ok(None)
+
+    let mut simplest: Option<Rated> = None;
+    for change in &doubtful {
+        let best = simplest.as_ref().unwrap_or(winner);
+        let simpler = without(best.changes.clone(), change);
+        simplest = rate_if_no_worse(trials, scoring, &simpler, best, sample)?.or(simplest);
+    }
+    Ok(simplest)
+}
+
+/// Rates a part of the `best` candidate; `None` if it is no valid and smaller one, or is worse.
+fn rate_if_no_worse(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    part: &Changes,
+    best: &Rated,
+    sample: Sample<'_>,
+) -> Result<Option<Rated>, Stopped> {
+    if part.is_empty() || *part == best.changes || !trials.plan.space.is_valid(part) {
+        return Ok(None);
+    }
+
+    // The other conditions and the hazards run only for one that holds up in the scenario.
+    if !rate_one(trials, scoring, part, Sample { others: &[], ..sample })?.is_no_worse_than(best) {
+        return Ok(None);
+    }
+    let rated = rate_one(trials, scoring, part, sample)?;
+    Ok(rated.is_no_worse_than(best).then_some(rated))
 }
 
 /// For each change of the winner, its share of the gain: what is lost without it, scaled so that

@@ -28,7 +28,7 @@ impl Run<'_> {
             let mut confirmation = self.reach_verdict()?;
             let has_verdicts_left = self.effort.earlier_verdicts + 1 < VERDICTS_MAX;
             if has_verdicts_left
-                && (self.guard.wants_another() || self.object_to_limits(&confirmation))
+                && (self.guard.wants_another() || self.object_to_limits(&confirmation)?)
             {
                 self.replace_winner()?;
                 self.guard()?;
@@ -49,24 +49,24 @@ impl Run<'_> {
 
     /// Makes a hazard of the first other condition in which the winner exceeds a limit, as it would
     /// have been rejected for that in a race. Returns whether there is one.
-    fn object_to_limits(&mut self, confirmation: &Confirmation) -> bool {
+    fn object_to_limits(&mut self, confirmation: &Confirmation) -> Result<bool, Stopped> {
         // A pick is judged as it is, and the few seeds of a large system prove too little.
         if self.guard.tolerance == Tolerance::Picked || self.plan.sizes.are_scaled() {
-            return false;
+            return Ok(false);
         }
 
         let winner = self.winner().clone();
-        for Comparison { condition, seeds, baseline, optimized, .. } in
-            &confirmation.comparisons[1..]
-        {
-            let is_exceeded = self.trials.criteria().violation(baseline, optimized) > 0.0;
-            if is_exceeded && self.plan.method.ranked_in.contains(condition) {
-                let hazard = Hazard::Limits(*condition, confirmation.seeds[..*seeds].to_vec());
-                self.trials.add_hazard(hazard, &winner);
-                return true;
+        for Comparison { condition, seeds, .. } in &confirmation.comparisons[1..] {
+            let batch = (*condition, &confirmation.seeds[..*seeds]);
+            if self.plan.method.ranked_in.contains(condition)
+                && self.trials.violation(&winner, batch)? > 0.0
+            {
+                let worst = self.trials.seeds_beyond_limits(&winner, batch);
+                self.trials.add_hazard(Hazard::Limits(*condition, worst), &winner);
+                return Ok(true);
             }
         }
-        false
+        Ok(false)
     }
 
     fn reach_verdict(&mut self) -> Result<Confirmation, SearchError> {
@@ -86,7 +86,7 @@ impl Run<'_> {
         let confirmation = hearing.compare(&stack)?;
         for judged in hearing.judge(&stack)? {
             self.guard.setbacks.extend(judged.setbacks());
-            self.object(&judged, Evidence::Other, None);
+            self.object(&judged, Evidence::Verdict, None);
         }
         if plan.method.checks.contains(&Check::SingleCases) {
             self.check(Check::SingleCases)?;

@@ -83,8 +83,7 @@ pub(crate) fn of_search(trials: &Trials<'_>, search: &Search<'_>) -> Vec<Changes
     let mut front: Vec<(&Changes, Vec<f64>)> = Vec::new();
     for changes in tried {
         let Ok(figures) = trials.mean(changes, (Condition::Scenario, seeds)) else { continue };
-        let is_feasible =
-            search.scoring.criteria.violation_in_scenario(&search.scoring.unit, &figures) == 0.0;
+        let is_feasible = trials.known_violation(changes, (Condition::Scenario, seeds)) == 0.0;
         let losses = figures.all_losses();
         if is_feasible && !front.iter().any(|(_, other)| covers(other, &losses)) {
             front.retain(|(_, other)| !covers(&losses, other));

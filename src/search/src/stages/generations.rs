@@ -46,10 +46,10 @@ impl Run<'_> {
             self.search.next_trade_off(&mut self.trials)?;
             self.run_generation()?;
 
-            // What the gate finds halfway steers the other half.
+            // What the gate finds early steers the remaining generations.
             let end = self.search.end(&mut self.trials)?;
             let has_converged = end == Some(SearchEnd::Converged);
-            if is_gate_due && (has_converged || (end.is_none() && self.is_halfway())) {
+            if is_gate_due && (has_converged || (end.is_none() && self.is_ripe_for_gate())) {
                 is_gate_due = false;
                 if !self.is_time_up(self.plan.gate_trials()) && self.guard_leader()? {
                     continue;
@@ -64,8 +64,11 @@ impl Run<'_> {
         Ok(self.search.use_equal_weights(&mut self.trials)?)
     }
 
-    fn is_halfway(&self) -> bool {
-        2 * self.search.trials_used(&self.trials) >= self.plan.search_trials
+    /// Whether the leader should meet the gate now: halfway, or from a quarter on if it has stalled.
+    /// Further generations would then only refine what the gate may reject.
+    fn is_ripe_for_gate(&self) -> bool {
+        let parts = if self.search.has_stalled() { 4 } else { 2 };
+        parts * self.search.trials_used(&self.trials) >= self.plan.search_trials
     }
 
     fn run_generation(&mut self) -> Result<(), SearchError> {

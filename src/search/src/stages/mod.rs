@@ -2,7 +2,7 @@
 //!
 //! | stage | module | seeds | job |
 //! |---|---|---|---|
-//! | evolve | `generations`, `evolve` | search | breeds and races candidates; shows the leader to the gate halfway |
+//! | evolve | `generations`, `evolve` | search | breeds and races candidates; shows the leader to the gate early |
 //! | choose | `choice`, `survivors` | validation | finds the winner and its fewest changes |
 //! | front | `front` | validation | the Pareto front |
 //! | guard | `guard`, `attack` | its own | the gate: looks for harm, and has what causes it repaired |

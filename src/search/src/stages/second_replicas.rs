@@ -125,10 +125,9 @@ impl Run<'_> {
         };
         let stack = plan.space.apply(changes);
         let mut confirmation = hearing.compare(&stack)?;
-        let setbacks = Vec::from_iter(hearing.judge(&stack)?.iter().flat_map(Judged::setbacks));
-        let tolerance = plan.method.tolerance;
-        let objection =
-            setbacks.iter().find(|setback| !tolerance.allows(setback, Evidence::Other)).cloned();
+        let findings = hearing.judge(&stack)?;
+        let setbacks = Vec::from_iter(findings.iter().flat_map(Judged::setbacks));
+        let objection = plan.method.tolerance.objection(&findings, Evidence::Verdict);
         confirmation.conclude(setbacks, objection);
         let services = &plan.space.scenario.services;
         let internal = plan.inputs().scenario().services.iter().filter(|service| !service.external);

@@ -11,10 +11,10 @@ use super::faults::{Fault, FaultSpace, LEVELS, Site};
 use crate::genes::space::{Changes, Space};
 
 /// A change of many services meets its counter-cases at so many of them, the busiest first.
-const SERVICES_MAX: usize = 3;
+pub(crate) const SERVICES_MAX: usize = 3;
 /// A stall or a delay tells two waits apart only if it ends between them. Adaptive detectors have
 /// no fixed wait, so these faults are tried at several levels.
-const PASSING_LEVELS: [u8; 4] = [3, 6, 12, LEVELS];
+pub(crate) const PASSING_LEVELS: [u8; 4] = [3, 6, 12, LEVELS];
 
 /// The counter-cases of all changes, at the services that they touch.
 pub(crate) fn counter_cases(faults: &FaultSpace, space: &Space, changes: &Changes) -> Vec<Fault> {
@@ -42,7 +42,8 @@ pub(crate) fn counter_cases(faults: &FaultSpace, space: &Space, changes: &Change
     let mut found = BTreeSet::new();
     for site in sites {
         // The full fault lasts as long as the budget allows.
-        found.extend(levels(site));
+        found.insert(Fault::full(site));
+        found.extend(PASSING_LEVELS.into_iter().filter_map(|level| at_level(site, level)));
         let service = site.service().map(|at| space.scenario.services[at].name.as_str());
         let passing = reactions.length(site.kind, service, Length::Passing);
         found.extend(passing.map(|length| faults.lasting(site, length)));
@@ -53,7 +54,7 @@ pub(crate) fn counter_cases(faults: &FaultSpace, space: &Space, changes: &Change
 /// Whether a kind lies in the part of the grid that a counter-case stands for. Every candidate runs
 /// without faults anyway, and a search changes the settings of releases and drains only if its
 /// scenario has one.
-fn includes(case: CounterCase, kind: EpisodeKind) -> bool {
+pub(crate) fn includes(case: CounterCase, kind: EpisodeKind) -> bool {
     use {Failure::*, Part::*};
     let within = |parts: &[Part], failures: &[Failure]| {
         let mut cells = kind.cells().iter();
@@ -77,13 +78,13 @@ fn includes(case: CounterCase, kind: EpisodeKind) -> bool {
     }
 }
 
-fn levels(site: Site) -> Vec<Fault> {
+/// A stall of this length, or a delay of this strength; `None` for any other fault.
+pub(crate) fn at_level(site: Site, level: u8) -> Option<Fault> {
     let full = Fault::full(site);
     match site.kind {
         EpisodeKind::Stall | EpisodeKind::ServiceStall | EpisodeKind::HostPause => {
-            PASSING_LEVELS.map(|duration| Fault { duration, ..full }).to_vec()
+            Some(Fault { duration: level, ..full })
         }
-        _ if site.is_delay() => PASSING_LEVELS.map(|strength| Fault { strength, ..full }).to_vec(),
-        _ => vec![full],
+        _ => site.is_delay().then_some(Fault { strength: level, ..full }),
     }
 }

@@ -5,6 +5,7 @@ mod analysis;
 mod broken;
 mod changing;
 mod decoding;
+mod gate;
 mod goals;
 mod reference;
 pub(crate) mod searching;

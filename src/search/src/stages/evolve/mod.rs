@@ -322,6 +322,11 @@ impl<'a> Search<'a> {
         self.earlier.steps.len().saturating_sub(1) + self.steps.len() - 1
     }
 
+    /// Whether the last generation has kept a leader that is not the baseline.
+    pub(crate) fn has_stalled(&self) -> bool {
+        self.stalled > 0 && !self.leader().is_empty()
+    }
+
     pub(crate) fn has_generations_left(&self) -> bool {
         (self.generation() as u64) < self.plan.settings.generations
     }

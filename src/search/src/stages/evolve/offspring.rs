@@ -171,7 +171,7 @@ impl Search<'_> {
         }
         let before = trials.mean(BASELINE, (Condition::Scenario, seeds)).ok()?;
         let after = trials.mean(changes, (Condition::Scenario, seeds)).ok()?;
-        let violation = self.scoring.criteria.violation_in_scenario(&before, &after);
+        let violation = trials.known_violation(changes, (Condition::Scenario, seeds));
         let size = self.space.size(changes);
         let loss =
             |objective| violation - self.scoring.only(objective).score(&before, &after, size);

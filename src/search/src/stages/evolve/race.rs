@@ -17,6 +17,7 @@ use super::blame::Blame;
 use super::offspring::Strategy;
 use crate::campaign::settings::StoppingRule;
 use crate::genes::space::Changes;
+use crate::goals::figures::standard_error;
 use crate::plan::conditions::Condition;
 use crate::plan::method::Part;
 use crate::plan::seeds::Sample;
@@ -326,8 +327,7 @@ impl Search<'_> {
         entrant: &Entrant,
     ) -> Result<bool, Stopped> {
         for (remedy, hurdle) in &self.suspicions {
-            if entrant.remedies.contains(remedy) && hurdle.violation(trials, &entrant.child)? > 0.0
-            {
+            if entrant.remedies.contains(remedy) && !hurdle.is_passed(trials, &entrant.child)? {
                 return Ok(false);
             }
         }
@@ -370,14 +370,6 @@ impl Search<'_> {
         let is_member = |parent: &&Changes| self.member(parent).is_some();
         parent.filter(is_member).unwrap_or(self.leader())
     }
-}
-
-/// The standard error of the mean of some values; 0 for a single one.
-fn standard_error(values: &[f64]) -> f64 {
-    let count = values.len() as f64;
-    let mean = values.iter().sum::<f64>() / count;
-    let squares: f64 = values.iter().map(|value| (value - mean) * (value - mean)).sum();
-    (squares / (count * (count - 1.0)).max(1.0)).sqrt()
 }
 
 /// The standard error that a mean of gains would have if they were all chance, judged by the losses

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use hms_evolve::algorithms::mixing::Remedies;
 use hms_inputs::parameters::number;
 use hms_machine::sort::SharedSort;
+use hms_scenario::model::EpisodeKind;
 use hms_settings::{Key, Values};
 use hms_stack::Value;
 use hms_study::outcomes::Reading;
@@ -14,6 +15,7 @@ use super::blame::Blame;
 use crate::genes::dial::Dial;
 use crate::genes::rules::tail_of_responses;
 use crate::genes::space::{Changes, Gene, Space};
+use crate::stress::counter_cases::includes;
 
 /// The services at which a setting is tried alone, and from which it is taken away.
 const SERVICES_TRIED: usize = 3;
@@ -90,28 +92,68 @@ impl<'a> SystemRemedies<'a> {
     pub(crate) fn milder(&self, changes: &Changes, remedy: usize) -> Vec<Vec<Changes>> {
         let mut ways = Vec::new();
         for dial in &self.dials[remedy] {
-            let Some((&position, &value)) = dial.part(changes).first_key_value() else { continue };
-            let gene = &self.space.genes[position];
-            if !dial.is_ordered() {
-                ways.push(other_choices(dial, changes).collect());
-                continue;
-            }
+            ways.extend(self.towards_baseline(dial, changes));
 
-            // Of a setting that is not set today, either end may be the mild one.
-            let directions: &[isize] = match gene.baseline {
-                None => &[1, -1],
-                Some(_) if value < gene.values_below_baseline() => &[1],
-                Some(_) => &[-1],
-            };
-            for direction in directions {
-                let turned = MILDER_STEPS.map(|steps| dial.turned(changes, direction * steps));
-                let mut way: Vec<Changes> = turned.into_iter().flatten().collect();
-                way.dedup();
-                way.push(dial.replaced(changes, Changes::new()));
-                ways.push(way);
+            // If two of its settings are too bold, softening one is not enough.
+            let alone = dial.replaced(&self.without(changes, remedy), dial.part(changes));
+            if alone != *changes && dial.is_ordered() {
+                let further = self.towards_baseline(dial, &alone).into_iter();
+                ways.extend(further.map(|way| [vec![alone.clone()], way].concat()));
             }
         }
+
+        // Two settings may also move together. For example, more probes at shorter intervals take
+        // as long, but one late answer no longer decides.
+        ways.extend(self.joint_changes(changes, remedy).into_iter().map(|child| vec![child]));
         ways
+    }
+
+    /// The same for one setting; none if the candidate leaves it alone.
+    fn towards_baseline(&self, dial: &Dial<'_>, changes: &Changes) -> Vec<Vec<Changes>> {
+        let Some((&position, &value)) = dial.part(changes).first_key_value() else {
+            return Vec::new();
+        };
+        if !dial.is_ordered() {
+            return vec![other_choices(dial, changes).collect()];
+        }
+
+        // Of a setting that is not set today, either end may be the mild one.
+        let gene = &self.space.genes[position];
+        let directions: &[isize] = match gene.baseline {
+            None => &[1, -1],
+            Some(_) if value < gene.values_below_baseline() => &[1],
+            Some(_) => &[-1],
+        };
+        let way = |direction: &isize| {
+            let turned = MILDER_STEPS.map(|steps| dial.turned(changes, direction * steps));
+            let mut way: Vec<Changes> = turned.into_iter().flatten().collect();
+            way.dedup();
+            way.push(dial.replaced(changes, Changes::new()));
+            way
+        };
+        directions.iter().map(way).collect()
+    }
+
+    /// For each setting that these kinds of fault punish if it is too low, the candidates with it
+    /// one and two steps above the baseline's value. For example, a quick probe is safe under a
+    /// stall if the restart waits long enough.
+    pub(crate) fn safeguards(&self, changes: &Changes, kinds: &[EpisodeKind]) -> Vec<Vec<Changes>> {
+        let guards = |dial: &&Dial<'_>| {
+            let gene = dial.widest();
+            gene.values_below_baseline() > 0 && is_punished(gene, 0, kinds)
+        };
+        let way = |dial: &Dial<'_>| {
+            let reset = dial.replaced(changes, Changes::new());
+            [1, 2].into_iter().filter_map(|steps| dial.turned(&reset, steps)).collect()
+        };
+        self.dials.iter().flatten().filter(guards).map(way).collect()
+    }
+
+    /// A candidate without the changes that these kinds of fault punish.
+    pub(crate) fn unexposed(&self, changes: &Changes, kinds: &[EpisodeKind]) -> Changes {
+        let mut rest = changes.clone();
+        rest.retain(|gene, value| !is_punished(&self.space.genes[*gene], *value, kinds));
+        self.space.valid_part(&rest)
     }
 
     /// The candidate with a remedy at fewer services: at all but one, or at only one. `suspect` is
@@ -236,6 +278,10 @@ impl<'a> SystemRemedies<'a> {
             places.push(dial.replaced(parent, wider));
         }
         for (&gene, &value) in present.iter().filter(|_| present.len() > 1) {
+            // The other places may hold this one back, as a caller's timeout does its callee's.
+            let alone = dial.replaced(parent, Changes::from([(gene, value)]));
+            places.extend(dial.turned(&alone, 1));
+
             let last = self.space.genes[gene].values.len() - 1;
             for next in [value.saturating_sub(1), last.min(value + 1)] {
                 places.push(with(parent, Changes::from([(gene, next)])));
@@ -375,6 +421,12 @@ impl Remedies for SystemRemedies<'_> {
         let is_same = changes.len() >= parent.len() && self.space.are_equivalent(&changes, parent);
         (!is_same && self.space.is_valid(&changes)).then_some(changes)
     }
+}
+
+/// Whether one of these kinds of fault is a counter-case of a gene's value at this position.
+fn is_punished(gene: &Gene, value: usize, kinds: &[EpisodeKind]) -> bool {
+    let cases = gene.setting.counter_cases(gene.baseline, gene.values[value]);
+    cases.iter().any(|case| kinds.iter().any(|kind| includes(*case, *kind)))
 }
 
 /// A candidate with further changes.

@@ -1,29 +1,30 @@
 //! Repairs a candidate that gains, but is not feasible. The guilty remedy moves to its nearest safe
-//! values, keeps fewer services, or goes.
+//! values, keeps fewer services, gets a longer wait beside it, or goes.
 
 use std::collections::BTreeSet;
 
 use hms_evolve::algorithms::mixing::Remedies;
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
+use hms_scenario::model::EpisodeKind;
 use hms_study::outcomes::Stopped;
 
 use super::Search;
 use crate::genes::space::Changes;
 use crate::plan::conditions::Condition;
-use crate::rating::trials::{BASELINE, Trials, Variant};
+use crate::rating::hazard::Hazard;
+use crate::rating::trials::{BASELINE, Trials};
 use crate::rating::{Obstacle, Rated, rate_one};
 
 /// How often a repair that fails elsewhere is repaired in turn.
 const ROUNDS: usize = 3;
-/// The seeds on which a limit of the scenario itself is tried.
-const LIMIT_SEEDS: usize = 6;
 
 /// A few cases in which a candidate has failed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Hurdle {
     Limits(Condition, Vec<Seed>),
-    /// The position of a hazard of the gate.
-    Hazard(usize),
+    /// The positions of some hazards of the gate.
+    Hazards(Vec<usize>),
 }
 
 impl Hurdle {
@@ -34,9 +35,38 @@ impl Hurdle {
         changes: &Changes,
     ) -> Result<f64, Stopped> {
         match self {
-            Hurdle::Hazard(position) => trials.excess_in_hazard(changes, *position),
+            Hurdle::Hazards(positions) => {
+                positions.iter().map(|at| trials.excess_in_hazard(changes, *at)).sum()
+            }
             Hurdle::Limits(condition, seeds) => trials.violation(changes, (*condition, seeds)),
         }
+    }
+
+    /// Whether the violation is 0. That takes fewer trials, since one failed hazard settles it.
+    pub(super) fn is_passed(
+        &self,
+        trials: &mut Trials<'_>,
+        changes: &Changes,
+    ) -> Result<bool, Stopped> {
+        let Hurdle::Hazards(positions) = self else {
+            return Ok(self.violation(trials, changes)? == 0.0);
+        };
+        for position in positions {
+            if trials.excess_in_hazard(changes, *position)? > 0.0 {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// The kinds of its stalls.
+    fn stalls(&self, trials: &Trials<'_>) -> Vec<EpisodeKind> {
+        let Hurdle::Hazards(positions) = self else { return Vec::new() };
+        let kind = |position: &usize| match trials.hazard(*position) {
+            Hazard::AnyLength(stall) => Some(stall.site.kind),
+            _ => None,
+        };
+        positions.iter().filter_map(kind).collect()
     }
 }
 
@@ -80,7 +110,8 @@ impl Search<'_> {
     }
 
     /// Ranks the population anew after the gate has rejected a candidate, and races the repairs of
-    /// that one. These count as a part of the last generation. Returns its guilty changes.
+    /// that one. These count as a part of the last generation, but not towards the budget. Returns
+    /// its guilty changes.
     pub(crate) fn replace(
         &mut self,
         trials: &mut Trials<'_>,
@@ -89,6 +120,7 @@ impl Search<'_> {
         passed: Option<&Changes>,
     ) -> Result<Changes, Stopped> {
         self.resume(trials);
+        let used = self.trials_used(trials);
         self.steps.pop();
         self.remember(rejected.clone(), [None; 2], "reuse");
         self.rate_population(trials)?;
@@ -101,9 +133,14 @@ impl Search<'_> {
             self.retain(trials, |member| is_part(member) || Some(member) == passed)?;
         }
 
+        if let Some(genetic) = self.strategy.genetic() {
+            genetic.forget_tries();
+        }
+
         // It may be the rejected one, and the gate has to end.
         self.costly = None;
-        self.last_progress = self.trials_used(trials);
+        self.gate_trials = trials.count() - used;
+        self.last_progress = used;
         self.share_population();
         self.record_step(trials);
 
@@ -121,7 +158,7 @@ impl Search<'_> {
     ) -> Result<BTreeSet<usize>, Stopped> {
         let mut first_guilty = None;
         for _ in 0..ROUNDS {
-            let Some(hurdle) = self.hurdle_of(trials, &blocked) else { break };
+            let Some(hurdle) = self.hurdle_of(trials, &blocked)? else { break };
             let (mut repairs, guilty) =
                 self.repairs_of(trials, &blocked.changes, &hurdle, mending)?;
             self.suspicions.extend(guilty.iter().map(|remedy| (*remedy, hurdle.clone())));
@@ -144,28 +181,39 @@ impl Search<'_> {
     }
 
     /// Where a candidate has failed; `None` if one of its trials has no result.
-    fn hurdle_of(&self, trials: &Trials<'_>, blocked: &Rated) -> Option<Hurdle> {
-        let condition = match blocked.obstacle.filter(|_| blocked.violation.is_finite())? {
-            Obstacle::Hazard(position) => return Some(Hurdle::Hazard(position)),
-            Obstacle::Limit(condition) => condition,
+    fn hurdle_of(
+        &self,
+        trials: &mut Trials<'_>,
+        blocked: &Rated,
+    ) -> Result<Option<Hurdle>, Stopped> {
+        let changes = &blocked.changes;
+        let condition = match blocked.obstacle.filter(|_| blocked.violation.is_finite()) {
+            None => return Ok(None),
+            Some(Obstacle::Limit(condition)) => condition,
+            Some(Obstacle::Hazard) => {
+                // A repair for one of them would only fail at the next.
+                let mut failed = Vec::new();
+                for position in 0..trials.hazards() {
+                    if trials.excess_in_hazard(changes, position)? > 0.0 {
+                        failed.push(position);
+                    }
+                }
+                return Ok(Some(Hurdle::Hazards(failed)));
+            }
         };
-        if condition != Condition::Scenario {
-            return Some(Hurdle::Limits(condition, self.plan.seeds.of_closer_look().to_vec()));
-        }
 
-        let collapses = trials.collapses(&blocked.changes).into_iter();
-        let collapses = collapses.filter(|(variant, _)| *variant == Variant::from(condition));
-        let mut seeds: Vec<Seed> = collapses.map(|(_, seed)| seed).collect();
-        if seeds.is_empty() {
-            seeds = self.active_seeds().iter().take(LIMIT_SEEDS).copied().collect();
-        }
-        Some(Hurdle::Limits(condition, seeds))
+        let seeds = match condition {
+            Condition::Scenario => self.active_seeds(),
+            _ => self.plan.seeds.of_closer_look(),
+        };
+        let worst = trials.seeds_beyond_limits(changes, (condition, seeds));
+        Ok(Some(Hurdle::Limits(condition, worst)))
     }
 
     /// The candidates near a blocked one that pass a hurdle, and the guilty remedies.
     ///
     /// A remedy is guilty if the candidate passes without it. If there is no such remedy, the most
-    /// harmful one goes, and the others are tried again.
+    /// harmful one goes, and the others are tried again. Each guilty one then returns in a safe form.
     fn repairs_of(
         &self,
         trials: &mut Trials<'_>,
@@ -174,29 +222,51 @@ impl Search<'_> {
         mending: Mending,
     ) -> Result<(Vec<Changes>, BTreeSet<usize>), Stopped> {
         let mut current = blocked.clone();
-        let mut repairs = Vec::new();
-        let mut guilty = BTreeSet::new();
-
-        while repairs.is_empty() && !current.is_empty() {
-            let mut least: Option<(f64, usize)> = None;
+        let mut safe_parts = Vec::new();
+        while safe_parts.is_empty() && !current.is_empty() {
+            let mut rests = Vec::new();
             for remedy in self.suspects(&current) {
                 let rest = self.space.valid_part(&self.remedies.without(&current, remedy));
-                let violation = hurdle.violation(trials, &rest)?;
-                if violation == 0.0 {
-                    guilty.insert(remedy);
-                    repairs.push(rest);
-                    if mending == Mending::SoftenOrDrop {
-                        repairs.extend(self.softened(trials, &current, remedy, hurdle)?);
-                    }
-                }
-                if least.is_none_or(|(least, _)| violation < least) {
-                    least = Some((violation, remedy));
+                rests.push((hurdle.violation(trials, &rest)?, rest));
+            }
+            rests.shared_sort_by(|(first, _), (second, _)| first.total_cmp(second));
+
+            current.clone_from(&rests[0].1);
+            rests.retain(|(violation, _)| *violation == 0.0);
+            safe_parts.extend(rests.into_iter().map(|(_, rest)| rest));
+        }
+
+        let mut guilty = BTreeSet::new();
+        let mut repairs = safe_parts.clone();
+        for safe in &safe_parts {
+            guilty.extend(self.remedies.differing(blocked, safe));
+        }
+        if mending == Mending::OnlyDrop {
+            return Ok((repairs, guilty));
+        }
+
+        // Several short waits add up under a stall, so a guilty one may stay bolder without the others.
+        let stalls = hurdle.stalls(trials);
+        let mut ways = self.remedies.safeguards(blocked, &stalls);
+        for safe in &safe_parts {
+            let bases = BTreeSet::from([safe.clone(), self.remedies.unexposed(safe, &stalls)]);
+            for remedy in self.remedies.differing(blocked, safe) {
+                for mut changes in bases.iter().cloned() {
+                    changes.extend(self.remedies.part(blocked, remedy));
+                    ways.extend(self.ways_to_soften(trials, &changes, remedy, hurdle));
                 }
             }
+        }
 
-            let Some((_, worst)) = least.filter(|_| repairs.is_empty()) else { break };
-            guilty.insert(worst);
-            current = self.space.valid_part(&self.remedies.without(&current, worst));
+        // A way goes on while its candidate fails in another hazard, or it would be lost in the race.
+        let all_hazards = Hurdle::Hazards((0..trials.hazards()).rev().collect());
+        for way in ways {
+            for child in way.into_iter().filter(|child| self.space.is_valid(child)) {
+                if hurdle.is_passed(trials, &child)? && all_hazards.is_passed(trials, &child)? {
+                    repairs.push(child);
+                    break;
+                }
+            }
         }
         Ok((repairs, guilty))
     }
@@ -209,34 +279,24 @@ impl Search<'_> {
         if new.is_empty() { own } else { new }
     }
 
-    /// A candidate with the nearest safe values of a remedy, and with that remedy at fewer services.
-    fn softened(
+    /// The candidates along each way to milder values of a remedy, or to fewer services.
+    fn ways_to_soften(
         &self,
-        trials: &mut Trials<'_>,
+        trials: &Trials<'_>,
         changes: &Changes,
         remedy: usize,
         hurdle: &Hurdle,
-    ) -> Result<Vec<Changes>, Stopped> {
-        let struck = match hurdle {
-            Hurdle::Hazard(position) => trials.hazard(*position).service(),
+    ) -> Vec<Vec<Changes>> {
+        let target = match hurdle {
+            Hurdle::Hazards(all) => all.iter().rev().find_map(|at| trials.hazard(*at).service()),
             Hurdle::Limits(_, seeds) => {
                 let episode = self.space.scenario.episode(seeds[0]);
                 episode.and_then(|episode| episode.service).map(|service| service.index())
             }
         };
-        let narrowed = self.remedies.narrowed(changes, remedy, struck);
+        let narrowed = self.remedies.narrowed(changes, remedy, target);
         let mut ways = self.remedies.milder(changes, remedy);
         ways.extend(narrowed.into_iter().map(|child| vec![child]));
-
-        let mut safe = Vec::new();
-        for way in ways {
-            for child in way.into_iter().filter(|child| self.space.is_valid(child)) {
-                if hurdle.violation(trials, &child)? == 0.0 {
-                    safe.push(child);
-                    break;
-                }
-            }
-        }
-        Ok(safe)
+        ways
     }
 }

@@ -104,7 +104,7 @@ impl Search<'_> {
             scoring.score(&baseline, &candidate, self.space.size(changes))
                 - scoring.score(&baseline, &leader, self.space.size(self.leader()))
         });
-        let is_feasible = self.scoring.criteria.violation(&baseline, &candidate) == 0.0;
+        let is_feasible = trials.known_violation(changes, batch) == 0.0;
         (is_feasible && now > LEAD_MIN && before <= 0.0).then_some(now)
     }
 

@@ -13,6 +13,8 @@ use crate::plan::budget::STRESS_FINDINGS_MAX;
 use crate::plan::conditions::Condition;
 use crate::plan::criteria::Criteria;
 use crate::plan::tolerance::Evidence;
+use crate::rating::hazard::Hazard;
+use crate::rating::screening::Stall;
 use crate::rating::trials::{HarmedTrial, Variant};
 use crate::stages::Run;
 use crate::stages::attack::{StressFinding, StressTest, find_weaknesses};
@@ -68,8 +70,8 @@ impl Run<'_> {
         let episode = judged.cases.seeds.first().and_then(|seed| part.episode(*seed));
         let name = episode.and_then(|episode| Some(&part.services[episode.service?.index()].name));
         let mut services = self.plan.space.scenario.services.iter();
-        let struck = services.position(|service| Some(&service.name) == name);
-        self.object(judged, Evidence::SingleFault, struck);
+        let target = services.position(|service| Some(&service.name) == name);
+        self.object(judged, Evidence::Review, target);
     }
 
     pub(super) fn check_by_review(&mut self) -> Result<(), SearchError> {
@@ -132,10 +134,15 @@ impl Run<'_> {
             self.trials.at(plan.sizes.search, |trials| find_weaknesses(trials, candidate))?;
         let added = self.guard.rejecting_faults.clone();
         suspects.retain(|faults| !added.contains(faults));
+        suspects.shared_sort_by_key(Vec::len);
 
         let seeds = plan.seeds.of_stress_test(STRESS_GROWTH * plan.seeds.stress);
         let mut listed = Vec::new();
         for faults in suspects.iter().chain(&added) {
+            // A further pair would mostly be the same hazard again, which all repairs have to run.
+            if faults.len() > 1 && self.guard.wants_another() {
+                continue;
+            }
             let Some(cases) =
                 self.trials.cases(&faults.into(), seeds.clone(), plan.sizes.survivors)
             else {
@@ -146,8 +153,16 @@ impl Run<'_> {
 
             let objections = self.guard.objections.len();
             self.object(&judged, Evidence::under(faults), faults[0].site.service());
-            if self.guard.objections.len() > objections && !was_added {
-                self.guard.rejecting_faults.push(faults.clone());
+            if self.guard.objections.len() > objections && self.guard.wants_another() {
+                self.guard.rejecting_faults.extend((!was_added).then(|| faults.clone()));
+
+                // A screening sees only errors and collapses.
+                let mut figures = self.guard.objections[objections..].iter().map(|new| new.figure);
+                if figures.any(|figure| matches!(figure, Figure::Errors | Figure::Collapse))
+                    && let Some(stall) = Stall::among(faults)
+                {
+                    self.trials.add_hazard(Hazard::AnyLength(stall), &self.guard.checked);
+                }
             }
 
             let clause = plan.faults.clause(faults);

@@ -35,6 +35,14 @@ pub(crate) struct Rejected {
     pub(crate) setbacks: Vec<Setback>,
 }
 
+/// How far a candidate is checked.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Until {
+    FirstObjection,
+    /// The generations that follow should know all its hazards.
+    LastCheck,
+}
+
 /// What the checks have found.
 #[derive(Debug)]
 pub(crate) struct Guard {
@@ -81,7 +89,7 @@ impl Guard {
 impl Run<'_> {
     /// Checks the winner, and chooses another until one passes.
     pub(super) fn guard(&mut self) -> Result<(), SearchError> {
-        while !self.passes_gate(&self.winner().clone())? {
+        while !self.passes_gate(&self.winner().clone(), Until::FirstObjection)? {
             self.replace_winner()?;
         }
         Ok(())
@@ -90,7 +98,7 @@ impl Run<'_> {
     /// Checks the leader of the generations, and has it repaired if it fails. Returns whether it
     /// was rejected.
     pub(super) fn guard_leader(&mut self) -> Result<bool, SearchError> {
-        let is_rejected = !self.passes_gate(&self.search.leader().clone())?;
+        let is_rejected = !self.passes_gate(&self.search.leader().clone(), Until::LastCheck)?;
         if is_rejected {
             self.reject()?;
         }
@@ -98,7 +106,7 @@ impl Run<'_> {
         Ok(is_rejected)
     }
 
-    fn passes_gate(&mut self, candidate: &Changes) -> Result<bool, SearchError> {
+    fn passes_gate(&mut self, candidate: &Changes, until: Until) -> Result<bool, SearchError> {
         let is_known = self.guard.checked == *candidate;
         if !is_known {
             self.guard.checked.clone_from(candidate);
@@ -109,7 +117,7 @@ impl Run<'_> {
         for check in &self.plan.method.checks {
             // Only the single cases depend on the trials that a candidate has run since.
             let is_due = !candidate.is_empty() && (!is_known || *check == Check::SingleCases);
-            if is_due && !self.guard.wants_another() {
+            if is_due && (until == Until::LastCheck || !self.guard.wants_another()) {
                 self.show(Phase::Stressing, self.trials_left());
                 self.check(*check)?;
             }
@@ -130,16 +138,16 @@ impl Run<'_> {
     }
 
     /// Records each setback that is not tolerated as an objection to the candidate, and its worst
-    /// cases as a hazard that later ones must pass. `struck` is the service that has the fault.
-    pub(super) fn object(&mut self, judged: &Judged, evidence: Evidence, struck: Option<usize>) {
+    /// cases as a hazard that later ones must pass. `target` is the service that has the fault.
+    pub(super) fn object(&mut self, judged: &Judged, evidence: Evidence, target: Option<usize>) {
         let tolerance = self.guard.tolerance;
         for ((rise, _), setback) in judged.rises.iter().zip(judged.setbacks()) {
-            if tolerance.allows(&setback, evidence) {
+            if tolerance.allows(rise, evidence) {
                 continue;
             }
             self.guard.objections.push(setback);
             if self.guard.wants_another() {
-                let cases = WorstCases::new(judged, rise, tolerance.limit(evidence), struck);
+                let cases = WorstCases::new(judged, rise, tolerance.size(rise, evidence), target);
                 self.trials.add_hazard(Hazard::Setback(Box::new(cases)), &self.guard.checked);
             }
         }
@@ -158,7 +166,7 @@ impl Run<'_> {
     /// Has the search repair the candidate that has just failed.
     fn reject(&mut self) -> Result<(), SearchError> {
         let changes = std::mem::take(&mut self.guard.checked);
-        // The newest hazard is the one that the repair answers, so its setback comes first.
+        // The result names the first setback, and that of the last check has the most cases.
         let mut setbacks = std::mem::take(&mut self.guard.objections);
         setbacks.reverse();
         self.guard.setbacks.clear();
@@ -180,8 +188,7 @@ impl Run<'_> {
     /// more than the winner.
     pub(super) fn second_answer(&mut self) -> Result<Option<Rejected>, Stopped> {
         let can_be_picked = |rejected: &&Rejected| {
-            let is_allowed = |setback| Tolerance::Picked.allows(setback, Evidence::Other);
-            !rejected.setbacks.is_empty() && rejected.setbacks.iter().all(is_allowed)
+            !rejected.setbacks.is_empty() && rejected.setbacks.iter().all(Tolerance::can_be_picked)
         };
         let offers: Vec<Rejected> =
             self.guard.rejected.iter().filter(can_be_picked).cloned().collect();

@@ -1,0 +1,156 @@
+//! What the gate finds, and how a rejected candidate is repaired.
+
+use hms_inputs::{Inputs, Texts};
+use hms_machine::{Duration, Seed};
+use hms_scenario::model::EpisodeKind;
+use hms_stack::Value;
+use hms_study::cache::Cache;
+use hms_study::outcomes::{Figure, Severity, Table};
+use hms_trial::Detail;
+
+use crate::genes::space::Changes;
+use crate::goals::figures::{Figures, Healing};
+use crate::plan::SearchPlan;
+use crate::plan::method::Stage;
+use crate::plan::request::Request;
+use crate::plan::tolerance::{Evidence, Tolerance};
+use crate::rating::rate;
+use crate::rating::screening::Stall;
+use crate::rating::trials::Trials;
+use crate::stages::attack::find_weaknesses;
+use crate::stages::{Run, Surroundings};
+use crate::stress::counter_cases::{PASSING_LEVELS, at_level};
+use crate::stress::faults::{Fault, LEVELS, Site};
+
+const STALL: Site = Site { kind: EpisodeKind::Stall, at: 0 };
+
+/// A service that hangs now and then, and takes long to start.
+fn plan(replicas: u32) -> SearchPlan {
+    let scenario = format!(
+        r#"
+        version = 1
+        name = "slow-to-start"
+        run = {{ duration = "24s", warmup = "2s", running = true }}
+        cluster = {{ nodes = 3, zones = 1 }}
+        service = [{{ name = "shop", startup = "4s", replicas = {replicas} }}]
+        load = [{{ name = "users", service = "shop", arrivals = "10/s", timeout = "200ms" }}]
+        fault = [{{ kind = "hang", at = "5s", for = "15s", target = {{ service = "shop" }} }}]
+        "#
+    );
+    let stack = "supervisor = { probe_every = '1s', probe_failures = 3 }".to_owned();
+    let texts = Texts { scenario, files: Vec::new(), stack };
+    let inputs = Inputs::from_texts(texts, Seed(1), Detail::Changes).unwrap();
+    let genes = vec!["supervisor".to_owned()];
+    let request = Request { genes, trials: Some(100), ..Request::default() };
+    SearchPlan::new(&inputs, "today", &request).unwrap()
+}
+
+/// A quick probe, and a restart that waits for a quarter of the start-up time.
+fn hasty(plan: &SearchPlan) -> Changes {
+    let change = |name: &str, value| {
+        let at = plan.genes().iter().position(|gene| gene.setting.name == name).unwrap();
+        (at, plan.genes()[at].nearest_to(value))
+    };
+    Changes::from([
+        change("supervisor.probe_every", Value::Duration(Duration::from_millis(100))),
+        change("supervisor.start_patience", Value::Real(0.25)),
+    ])
+}
+
+fn with_trials<T>(plan: &SearchPlan, work: impl FnOnce(Trials<'_>) -> T) -> T {
+    let cache = Cache::new();
+    work(Trials::new(plan, &Table::new(&cache, 1, &|_| true).unwrap()))
+}
+
+#[test]
+fn the_bisection_finds_the_length_of_a_stall_that_hurts_most() {
+    let plan = plan(1);
+    let candidate = hasty(&plan);
+    with_trials(&plan, |mut trials| {
+        let stall = Stall::among(&vec![Fault::full(STALL)]).unwrap();
+        let found = stall.at_worst_length(&mut trials, &candidate).unwrap().size;
+
+        let mut worst_of = |levels: &[u8]| {
+            let all = Vec::from_iter(levels.iter().map(|at| vec![at_level(STALL, *at).unwrap()]));
+            let rises = trials.screen(&candidate, &all).unwrap();
+            rises.iter().map(|rise| rise.size).fold(0.0, f64::max)
+        };
+        assert_eq!(found, worst_of(&Vec::from_iter(1..=LEVELS)));
+        assert!(found > 1.2 * worst_of(&PASSING_LEVELS), "{found}");
+    });
+}
+
+#[test]
+fn a_restart_that_a_spare_replica_hides_is_found_without_that_replica() {
+    let plan = plan(2);
+    let found = with_trials(&plan, |mut trials| find_weaknesses(&mut trials, &hasty(&plan)));
+    let worst = &found.unwrap().0[0];
+
+    let kinds = Vec::from_iter(worst.iter().map(|fault| fault.site.kind));
+    assert!(kinds.contains(&EpisodeKind::Stall) && kinds.contains(&EpisodeKind::Down), "{kinds:?}");
+}
+
+#[test]
+fn the_stress_test_rejects_near_harm_which_a_verdict_and_a_pick_allow() {
+    let plan = plan(1);
+    let candidate = hasty(&plan);
+    let rises = with_trials(&plan, |mut trials| {
+        let seeds = plan.seeds.of_attack();
+        let at = |level| {
+            let faults = vec![at_level(STALL, level).unwrap()];
+            trials.run(std::slice::from_ref(&candidate), &[(&faults, &seeds[..])]).unwrap();
+            trials.paired(&candidate, (&faults, &seeds)).worst(Figure::Errors)
+        };
+        Vec::from_iter((1..=LEVELS).map(at))
+    });
+
+    let near = rises.iter().find(|rise| (0.75..1.0).contains(&rise.size(Severity::Harm)));
+    let near = near.unwrap_or_else(|| panic!("{rises:?}"));
+    assert!(!Tolerance::Worse.allows(near, Evidence::OneFault));
+    assert!(!Tolerance::Worse.allows(near, Evidence::SeveralFaults));
+    assert!(Tolerance::Worse.allows(near, Evidence::Verdict));
+    assert!(!Tolerance::Nothing.allows(near, Evidence::Review));
+    assert!(Tolerance::Picked.allows(near, Evidence::OneFault));
+}
+
+#[test]
+fn a_repaired_probe_still_gains_and_does_no_harm_at_any_length_of_a_stall() {
+    let plan = plan(1);
+    with_trials(&plan, |trials| {
+        let mut run = Run::begin(trials, 0, Surroundings::quiet(&|_| Ok(()))).unwrap();
+        let sample = plan.seeds.validation_sample();
+        run.finalists =
+            rate(&mut run.trials, &run.search.scoring, &[hasty(&plan)], sample).unwrap();
+        run.perform(&[Stage::Guard]).unwrap();
+        assert_eq!(run.guard.rejected[0].changes, hasty(&plan));
+        assert!(run.finalists[0].gain > 0.05, "{:?}", run.finalists[0]);
+
+        let winner = run.winner().clone();
+        let seeds = plan.seeds.fresh(Seed(7), 4);
+        for level in 1..=LEVELS {
+            let faults = vec![at_level(STALL, level).unwrap()];
+            run.trials.run(std::slice::from_ref(&winner), &[(&faults, &seeds[..])]).unwrap();
+            let rise = run.trials.paired(&winner, (&faults, &seeds)).worst(Figure::Errors);
+            assert!(rise.size(Severity::Harm) < 1.0, "{level}: {rise:?}");
+        }
+    });
+}
+
+#[test]
+fn one_more_false_alarm_keeps_the_limit_but_many_do_not() {
+    let criteria = plan(1).criteria;
+    let run = |alarms: u8| {
+        let false_alarms = criteria.one_alarm.unwrap() * f64::from(alarms);
+        let healing = Some(Healing { false_alarms, ..Healing::default() });
+        Figures { healing, ..Figures::default() }
+    };
+    let before = [0; 10].map(run);
+    let is_violated = |alarms: [u8; 10]| {
+        let after = criteria.beyond_chance(&before, &alarms.map(run));
+        criteria.violation(&criteria.over(&before), &after) > 0.0
+    };
+
+    assert!(!is_violated([1, 0, 0, 0, 0, 0, 0, 0, 0, 0]));
+    assert!(is_violated([1, 0, 1, 0, 1, 0, 1, 0, 1, 0]));
+    assert!(is_violated([5, 0, 0, 0, 0, 0, 0, 0, 0, 0]));
+}
