@@ -26,7 +26,7 @@ const JOINT_STEPS: [[isize; 2]; 5] = [[-1, 1], [-2, 2], [-1, -1], [-2, -2], [1, 
 /// The [doses](SystemRemedies::doses) with which they turn their mechanism on.
 const JOINT_DOSES: [[usize; 2]; 5] = [[1, 0], [2, 0], [0, 0], [1, 1], [2, 1]];
 /// The steps by which a value moves towards the baseline's until it is safe.
-const MILDER_STEPS: [isize; 5] = [1, 2, 3, 5, 8];
+const MILDER_STEPS: [isize; 6] = [1, 2, 3, 4, 5, 8];
 
 /// The remedies of a search space.
 #[derive(Clone)]
