@@ -1,4 +1,5 @@
-//! Tells the program from which commit and for which target it was built, where that can be known.
+//! Tells the program from which commit and for which target it was built, where that can be known,
+//! and lets the dev build start quickly.
 
 use std::path::Path;
 use std::process::Command;
@@ -16,7 +17,16 @@ fn main() {
     }
     let commit = if ours() { git(&["rev-parse", "--short=12", "HEAD"]) } else { None };
     println!("cargo:rustc-env=HMS_COMMIT={}", commit.unwrap_or_default());
-    println!("cargo:rustc-env=HMS_TARGET={}", std::env::var("TARGET").unwrap_or_default());
+    let target = std::env::var("TARGET").unwrap_or_default();
+    println!("cargo:rustc-env=HMS_TARGET={target}");
+
+    // The tests start the unoptimized program very often, and over half of each start went
+    // into relocating it. A release stays position-independent.
+    if target == "x86_64-unknown-linux-gnu"
+        && std::env::var("PROFILE").is_ok_and(|it| it == "debug")
+    {
+        println!("cargo:rustc-link-arg-bin=hms=-no-pie");
+    }
 }
 
 /// Whether the repository is that of hms, and not one in which its source was unpacked.
