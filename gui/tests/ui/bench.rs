@@ -100,6 +100,15 @@ pub(crate) fn window(app: App) -> Bench {
                 let ground = ui.ctx().layer_painter(egui::LayerId::background());
                 ground.rect_filled(ui.ctx().content_rect(), 0.0, ui.visuals().panel_fill);
                 app.frame(ui);
+
+                // Each test rasterizes its own glyphs. Where nobody looks at them, one form of each
+                // will do.
+                if !cfg!(feature = "pictures") {
+                    ui.ctx().all_styles_mut(|style| {
+                        style.visuals.text_options.subpixel_binning = false;
+                        style.visuals.text_options.font_hinting = false;
+                    });
+                }
             },
             app,
         )
