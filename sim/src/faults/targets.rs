@@ -1,8 +1,7 @@
 //! From the target of a rule to the victims of an occurrence.
 
-use std::collections::BTreeSet;
-
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedSet;
 use hms_machine::{AgentId, NodeId, Purpose, ServiceId, Streams};
 use hms_scenario::model::{Fault, FaultKind, FaultScope, Scenario, Target};
 
@@ -79,7 +78,7 @@ impl Stage<'_> {
     fn hosts_of(&self, target: &Target, key: u64, ordinal: u64) -> Option<Vec<NodeId>> {
         match target {
             Target::Nodes(nodes) => {
-                Some(nodes.iter().copied().collect::<BTreeSet<_>>().into_iter().collect())
+                Some(nodes.iter().copied().collect::<SortedSet<_>>().into_iter().collect())
             }
             Target::RandomNodes(count) => Some(
                 draw_distinct(self.streams, key, ordinal, self.hosts(), *count as usize)
@@ -97,7 +96,7 @@ impl Stage<'_> {
             Target::Service(_) | Target::Replica(..) | Target::RandomReplica(_) => {
                 let mut agents = self.agents_of(target, key, ordinal)?;
                 agents.retain(|agent| !self.placement.is_spare(*agent));
-                let nodes: BTreeSet<_> =
+                let nodes: SortedSet<_> =
                     agents.iter().map(|agent| self.placement.agents[agent.index()].node).collect();
                 Some(nodes.into_iter().collect())
             }

@@ -3,8 +3,7 @@
 //! Source: `ComputeZoneState`, `handleDisruption` and `ReducedQPSFunc` in
 //! `pkg/controller/nodelifecycle`, with the default flags.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, Instant, NodeId};
 
 /// Between two taints in a zone (`--node-eviction-rate`).
@@ -20,10 +19,10 @@ const UNHEALTHY_PERCENT: usize = 55;
 /// The controller.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NodeLifecycle {
-    silent_since: BTreeMap<NodeId, Instant>,
-    tainted_since: BTreeMap<NodeId, Instant>,
+    silent_since: SortedMap<NodeId, Instant>,
+    tainted_since: SortedMap<NodeId, Instant>,
     /// By zone.
-    last_taints: BTreeMap<u32, Instant>,
+    last_taints: SortedMap<u32, Instant>,
 }
 
 impl NodeLifecycle {
@@ -48,7 +47,7 @@ impl NodeLifecycle {
     /// Taints the hosts whose turn has come.
     pub(crate) fn taint(
         &mut self,
-        zones: &BTreeMap<u32, Vec<NodeId>>,
+        zones: &SortedMap<u32, Vec<NodeId>>,
         grace: Duration,
         now: Instant,
     ) {

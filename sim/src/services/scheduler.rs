@@ -3,9 +3,8 @@
 //! Sources: the plugins `interpodaffinity` and `podtopologyspread`. A terminating pod still counts for
 //! the first, and not for the second. Dead and cordoned hosts count as domains of a spread.
 
-use std::collections::BTreeMap;
-
 use hms_machine::NodeId;
+use hms_machine::sorted::SortedMap;
 use hms_scenario::model::{Constraints, Domain};
 
 /// A host with its pods of the service.
@@ -44,8 +43,8 @@ pub(crate) fn feasible(constraints: Constraints, hosts: &[Occupancy]) -> Vec<Nod
     left.iter().map(|host| host.node).collect()
 }
 
-fn sums(hosts: &[Occupancy], domain: Domain, count: fn(&Occupancy) -> u32) -> BTreeMap<u32, u32> {
-    let mut sums = BTreeMap::new();
+fn sums(hosts: &[Occupancy], domain: Domain, count: fn(&Occupancy) -> u32) -> SortedMap<u32, u32> {
+    let mut sums = SortedMap::new();
     for host in hosts {
         *sums.entry(host.key(domain)).or_default() += count(host);
     }

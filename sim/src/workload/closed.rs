@@ -67,7 +67,7 @@ mod tests {
             .collect();
         let mean = times.iter().map(|time| time.as_secs_f64()).sum::<f64>() / times.len() as f64;
         assert!((mean - 2.0).abs() < 0.1, "{mean}");
-        let distinct: std::collections::BTreeSet<_> = times.iter().collect();
+        let distinct: hms_machine::sorted::SortedSet<_> = times.iter().collect();
         assert_eq!(distinct.len(), times.len());
     }
 

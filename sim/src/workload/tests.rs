@@ -354,7 +354,7 @@ fn the_instants_of_every_open_load_are_frozen() {
 fn ordinals_name_each_request_once() {
     let load = load("l", Arrivals::Timestamps { at: (0..1_000).map(secs).collect() });
     let requests = until(2_000, &load, &[surge(100, 900, 3.7)], &[herd(500, 100)], 1);
-    let ordinals: std::collections::BTreeSet<_> =
+    let ordinals: hms_machine::sorted::SortedSet<_> =
         requests.iter().map(|(ordinal, _)| ordinal).collect();
     assert_eq!(ordinals.len(), requests.len());
 }

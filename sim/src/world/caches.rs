@@ -8,8 +8,7 @@
 //! invalidation or rehashing. Calls that avoid a slow, failing or partitioned replica still find
 //! its keys.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Instant, Machine, Purpose};
 
 use super::World;
@@ -23,7 +22,7 @@ const WARM: Purpose = Purpose::named("cache/warm");
 
 /// The entries of all cache replicas that were asked.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Caches(BTreeMap<AgentId, Shard>);
+pub(super) struct Caches(SortedMap<AgentId, Shard>);
 
 #[derive(Clone, Debug)]
 struct Shard {
@@ -32,7 +31,7 @@ struct Shard {
     /// The first lookup, if that process has run from the beginning. Its entries age from then on.
     warm_at: Option<Instant>,
     /// When the entries that this run has stored expire, by key.
-    expires: BTreeMap<u32, Instant>,
+    expires: SortedMap<u32, Instant>,
 }
 
 /// How far a request has come in a cached read.
@@ -122,7 +121,7 @@ impl<M: Machine> World<M> {
             Shard {
                 since: agent.ready_at,
                 warm_at: is_warm.then_some(now),
-                expires: BTreeMap::new(),
+                expires: SortedMap::new(),
             }
         };
         let shard = self.caches.0.entry(replica).or_insert_with(new_shard);

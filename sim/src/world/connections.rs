@@ -7,8 +7,7 @@
 //! Calls under a gRPC service config have no long connection. Keepalive pings are not modelled, and
 //! no search changes `max_connection_age`.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Instant, Machine, Purpose, ServiceId};
 use hms_scenario::model::Scenario;
 
@@ -27,7 +26,7 @@ const JITTER: f64 = 0.1;
 pub(super) struct Connections {
     /// Spares the calls of other scenarios the search.
     pub(super) are_used: bool,
-    by_caller: BTreeMap<(InstanceId, ServiceId), Connection>,
+    by_caller: SortedMap<(InstanceId, ServiceId), Connection>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -43,7 +42,7 @@ impl Connections {
     pub(super) fn new(scenario: &Scenario) -> Self {
         let mut services = scenario.services.iter();
         let are_used = services.any(|service| service.server.deployment.has_long_connections);
-        Connections { are_used, by_caller: BTreeMap::new() }
+        Connections { are_used, by_caller: SortedMap::new() }
     }
 
     /// The process at the server's end of each caller's latest connection.

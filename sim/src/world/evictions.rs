@@ -3,8 +3,7 @@
 //! In a partition, the control plane is beside the node that reaches most others. A host that is cut
 //! off still learns of deletions, but cannot confirm them.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{AgentId, Duration, Instant, Machine, Membership, NodeId, ServiceId};
 use hms_scenario::model::{Eviction, FaultKind};
 
@@ -21,13 +20,13 @@ const PERIOD: Duration = Duration::from_secs(5);
 #[derive(Clone, Debug, Default)]
 pub(super) struct Monitor {
     /// The hosts that faults are draining.
-    pub(super) drains: BTreeMap<FaultId, Vec<NodeId>>,
+    pub(super) drains: SortedMap<FaultId, Vec<NodeId>>,
     lifecycle: NodeLifecycle,
-    cut_off: BTreeSet<NodeId>,
+    cut_off: SortedSet<NodeId>,
     /// The end of the last partition that has begun.
     partitioned_until: Instant,
     /// The services for whose pods a drain asks in their next round.
-    asked: BTreeSet<ServiceId>,
+    asked: SortedSet<ServiceId>,
     is_scheduled: bool,
 }
 
@@ -78,8 +77,8 @@ impl<M: Machine> World<M> {
         let now = kernel.now();
         let is_partitioned = now < self.monitor.partitioned_until;
         self.monitor.cut_off =
-            if is_partitioned { self.cut_off_nodes(now) } else { BTreeSet::new() };
-        let mut zones: BTreeMap<u32, Vec<NodeId>> = BTreeMap::new();
+            if is_partitioned { self.cut_off_nodes(now) } else { SortedSet::new() };
+        let mut zones: SortedMap<u32, Vec<NodeId>> = SortedMap::new();
         for node in (0..self.hosts()).map(NodeId::from_index) {
             self.monitor.lifecycle.observe(node, self.is_silent(node), now);
             if self.directory.membership(node) != Membership::Absent {
@@ -108,9 +107,9 @@ impl<M: Machine> World<M> {
         }
     }
 
-    fn cut_off_nodes(&self, now: Instant) -> BTreeSet<NodeId> {
+    fn cut_off_nodes(&self, now: Instant) -> SortedSet<NodeId> {
         let nodes = (0..self.nodes.len()).map(NodeId::from_index);
-        let mut fewest = BTreeSet::from_iter(nodes.clone());
+        let mut fewest = SortedSet::from_iter(nodes.clone());
         for seat in (0..self.hosts()).map(NodeId::from_index) {
             let is_cut = |node: &NodeId| {
                 !self.network.reachable(now, seat, *node)

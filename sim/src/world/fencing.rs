@@ -7,9 +7,9 @@
 //!
 //! Every call of a primary counts as a write, and sharing the token costs nothing.
 
-use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Instant, Machine, NodeId, ServiceId};
 
 use super::World;
@@ -22,9 +22,9 @@ pub(crate) type Token = NonZeroU32;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Fences {
     /// The service whose primary has each token.
-    owners: BTreeMap<Token, ServiceId>,
+    owners: SortedMap<Token, ServiceId>,
     /// The newest token by callee and caller.
-    newest: BTreeMap<(ServiceId, ServiceId), Token>,
+    newest: SortedMap<(ServiceId, ServiceId), Token>,
 }
 
 /// A replica that is not the primary of its service.

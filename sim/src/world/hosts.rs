@@ -1,8 +1,8 @@
 //! Drives the hosts: power, pauses, processor and disk.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{
     AgentId, Boot, Bytes, Duration, Exit, Input, Instant, Machine, Membership, NodeId, NodeRandom,
     Purpose, Ratio, StackFault,
@@ -59,7 +59,7 @@ pub(crate) struct Host {
     /// By memory slot.
     pub(super) instances: Vec<InstanceId>,
     /// States of agents that run elsewhere.
-    pub(super) state_replicas: BTreeMap<AgentId, StateReplica>,
+    pub(super) state_replicas: SortedMap<AgentId, StateReplica>,
     /// CPU time of one input of the stack.
     pub(super) stack_cpu: Duration,
     /// The same at the host's nominal speed.
@@ -115,7 +115,7 @@ impl<M: Machine> Node<M> {
                 records: RecordFile::new(),
                 record_lost: false,
                 instances: Vec::new(),
-                state_replicas: BTreeMap::new(),
+                state_replicas: SortedMap::new(),
                 stack_cpu: host.stack_cpu,
                 stack_cpu_nominal: host.stack_cpu.mul_f64(1.0 / host.speed),
                 stack_debt: Duration::ZERO,

@@ -62,10 +62,10 @@ mod writes;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hms_machine::change::Notice;
+use hms_machine::sorted::SortedSet;
 use hms_machine::{
     AgentId, AgentPlace, Bytes, ConsensusEvent, Directory, Duration, Effect, Instant, Machine,
     NodeId, NodePlace, Seed, ServiceId, ServicePlace, Streams,
@@ -354,9 +354,11 @@ fn essential_callees(service: &Service) -> Vec<ServiceId> {
     let of_operations = service.operations.iter().map(|operation| {
         let calls = operation.calls.iter();
         let usual = calls.filter(|call| call.mode == CallMode::Required && call.chance.get() > 0.5);
-        usual.map(|call| call.service).collect::<BTreeSet<_>>()
+        usual.map(|call| call.service).collect::<SortedSet<_>>()
     });
-    Vec::from_iter(of_operations.reduce(|common, callees| &common & &callees).unwrap_or_default())
+    let common =
+        of_operations.reduce(|common, callees| common.intersection(&callees).copied().collect());
+    Vec::from_iter(common.unwrap_or_default())
 }
 
 /// The deployment of a scenario, as its nodes know it. A service does not list its spares.

@@ -7,9 +7,9 @@
 //! A host has one process of a replica. So a pod that finds no other host starts *beside* the old one:
 //! only its start-up time passes, without probes, and it takes the process over without any error.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{AgentId, Directory, Duration, Instant, Machine, Membership, NodeId, ServiceId};
 use hms_scenario::model::{Deployment, Strategy};
 
@@ -97,15 +97,15 @@ impl Replica {
 #[derive(Clone, Debug, Default)]
 pub(super) struct ControlPlane {
     /// A replica that is not here has one pod of the installed release, where the directory says.
-    replicas: BTreeMap<AgentId, Replica>,
+    replicas: SortedMap<AgentId, Replica>,
     /// Deleted pods whose end no host had confirmed by the last round.
-    deleted: BTreeMap<AgentId, Vec<Pod>>,
+    deleted: SortedMap<AgentId, Vec<Pod>>,
     /// The newest release of each service that has had one.
-    releases: BTreeMap<ServiceId, u32>,
+    releases: SortedMap<ServiceId, u32>,
     /// The hosts of each service with an anti-affinity.
-    pools: BTreeMap<ServiceId, BTreeSet<NodeId>>,
+    pools: SortedMap<ServiceId, SortedSet<NodeId>>,
     /// The services for which a round is scheduled.
-    due: BTreeSet<ServiceId>,
+    due: SortedSet<ServiceId>,
 }
 
 impl ControlPlane {

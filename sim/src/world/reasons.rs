@@ -7,8 +7,7 @@
 //! Contract: only what began after the warm-up counts. Nothing in the world reads these figures,
 //! and the trace hash does not contain them.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, Instant, Reason, ServiceId};
 
 use super::calls::Ending;
@@ -126,13 +125,13 @@ pub(super) struct Passage {
 #[derive(Clone, Debug)]
 pub struct Reasons {
     warmup: Instant,
-    failed: BTreeMap<FailedRequests, u64>,
+    failed: SortedMap<FailedRequests, u64>,
     services: Vec<ServiceTally>,
 }
 
 impl Reasons {
     pub(super) fn new(warmup: Instant) -> Self {
-        Reasons { warmup, failed: BTreeMap::new(), services: Vec::new() }
+        Reasons { warmup, failed: SortedMap::new(), services: Vec::new() }
     }
 
     /// Requests of clients that failed or got a fallback response, by load and reason.

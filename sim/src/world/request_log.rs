@@ -10,8 +10,7 @@
 //! of the tally has at most `ROWS_MAX` rows. Where it would have more, neighbours in which
 //! everything succeeded become one, so that failures keep their times in runs of any length.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Instant, Reason, ServiceId};
 
 use super::calls::Ending;
@@ -86,7 +85,7 @@ pub struct RequestLog {
 struct Line {
     rows: Vec<RequestRow>,
     /// Failed requests of clients by the first bucket of their row, and by where and why they failed.
-    reasons: BTreeMap<(u64, ServiceId, Reason), u64>,
+    reasons: SortedMap<(u64, ServiceId, Reason), u64>,
 }
 
 /// The callers whose requests a line counts.

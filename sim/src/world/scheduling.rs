@@ -1,7 +1,6 @@
 //! Finds a host for a pod. A pod without one is pending, and is tried again in each round.
 
-use std::collections::BTreeSet;
-
+use hms_machine::sorted::SortedSet;
 use hms_machine::{AgentId, Machine, Membership, NodeId, ServiceId};
 use hms_scenario::model::{Constraints, Domain, Placement, Strategy};
 
@@ -18,10 +17,10 @@ impl<M: Machine> World<M> {
     }
 
     /// The hosts that may run the pods of a service: first those on which its replicas begin.
-    pub(super) fn node_pool(&self, service: ServiceId) -> BTreeSet<NodeId> {
+    pub(super) fn node_pool(&self, service: ServiceId) -> SortedSet<NodeId> {
         let size = self.scenario.services[service.index()].server.node_pool.unwrap_or(u32::MAX);
         let first = self.pods_of(service).map(|(_, pod)| pod.node);
-        let mut pool = BTreeSet::new();
+        let mut pool = SortedSet::new();
         for node in first.chain((0..self.hosts()).map(NodeId::from_index)) {
             if pool.len() < size as usize {
                 pool.insert(node);
@@ -32,7 +31,7 @@ impl<M: Machine> World<M> {
 
     /// The replicas that cannot begin where the scenario puts them.
     pub(super) fn misplaced(&self, service: ServiceId, domain: Domain) -> Vec<AgentId> {
-        let mut taken = BTreeSet::new();
+        let mut taken = SortedSet::new();
         let mut misplaced = Vec::new();
         for (agent, pod) in self.pods_of(service) {
             let key = match domain {

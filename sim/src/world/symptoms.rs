@@ -4,8 +4,7 @@
 //! Contract: nothing in the world reads these records. Workers are examined only while requests
 //! fail, and at most once in [`Symptoms::INTERVAL`].
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{AgentId, Cause, Duration, Instant, Machine, Record, ServiceId};
 use hms_scenario::model::Health;
 use slotmap::SecondaryMap;
@@ -19,14 +18,14 @@ use super::{Recorder, World};
 #[derive(Clone, Debug, Default)]
 pub struct Symptoms {
     /// When replicas of a service had no free worker.
-    pub saturation: BTreeMap<ServiceId, Vec<Saturation>>,
+    pub saturation: SortedMap<ServiceId, Vec<Saturation>>,
     /// Replicas that health checks took out although they worked.
     pub failed_checks: Vec<FailedCheck>,
     /// The lookups at each cache.
-    pub lookups: BTreeMap<ServiceId, Vec<Lookups>>,
+    pub lookups: SortedMap<ServiceId, Vec<Lookups>>,
     next_look: Instant,
     /// Dependencies that did not respond when a process last asked whether they are there.
-    missing: BTreeSet<(InstanceId, ServiceId)>,
+    missing: SortedSet<(InstanceId, ServiceId)>,
 }
 
 impl Symptoms {
@@ -140,7 +139,7 @@ impl<M: Machine> World<M> {
         }
         self.recorder.symptoms.next_look = now.saturating_add(Symptoms::INTERVAL);
         let saturated = self.instances.iter().filter(|process| self.is_saturated(process));
-        let services: BTreeSet<_> = saturated.map(|process| process.place.service).collect();
+        let services: SortedSet<_> = saturated.map(|process| process.place.service).collect();
         if services.is_empty() {
             return;
         }
@@ -162,9 +161,9 @@ impl<M: Machine> World<M> {
         let attempts =
             self.recorder.reasons.of(service).map_or(0, |tally| tally.calls + tally.retries);
         let mut row = Saturation { at, attempts, ..Saturation::default() };
-        let mut waits: BTreeMap<ServiceId, (u32, Duration)> = BTreeMap::new();
+        let mut waits: SortedMap<ServiceId, (u32, Duration)> = SortedMap::new();
         let servers = self.connections.servers().map(|id| self.place(id));
-        let connected: BTreeSet<_> =
+        let connected: SortedSet<_> =
             servers.filter(|place| place.service == service).map(|place| place.agent).collect();
         let own = self.instances.iter().filter(|process| process.place.service == service);
         for process in own.filter(|process| self.is_working(process)) {

@@ -3,8 +3,7 @@
 //! Contract: it is recorded only on request, nothing in the world reads it, and the trace hash does
 //! not contain it. A run has at most [`INTERVALS_MAX`] intervals, however long it is.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{CallSource, Duration, Instant, Reason, ServiceId};
 
 use super::calls::Ending;
@@ -55,16 +54,16 @@ pub struct TrafficRow {
     /// The interval begins at this many times [`Traffic::every`].
     pub index: u64,
     /// By caller and callee.
-    pub calls: BTreeMap<(CallSource, ServiceId), CallCounts>,
+    pub calls: SortedMap<(CallSource, ServiceId), CallCounts>,
     /// By callee.
-    pub services: BTreeMap<ServiceId, ServiceCounts>,
+    pub services: SortedMap<ServiceId, ServiceCounts>,
 }
 
 /// What is collected for a service until its interval ends.
 #[derive(Clone, Debug, Default)]
 struct Collected {
-    latencies: BTreeMap<u64, u64>,
-    failures: BTreeMap<Reason, u64>,
+    latencies: SortedMap<u64, u64>,
+    failures: SortedMap<Reason, u64>,
 }
 
 /// The traffic of a run.
@@ -75,7 +74,7 @@ pub struct Traffic {
     /// The intervals that have ended, in order.
     pub rows: Vec<TrafficRow>,
     present: TrafficRow,
-    collected: BTreeMap<ServiceId, Collected>,
+    collected: SortedMap<ServiceId, Collected>,
 }
 
 impl Traffic {
@@ -86,7 +85,7 @@ impl Traffic {
             every: Duration::from_secs(seconds),
             rows: Vec::new(),
             present: TrafficRow::default(),
-            collected: BTreeMap::new(),
+            collected: SortedMap::new(),
         }
     }
 
@@ -158,7 +157,7 @@ fn rounded_up(nanos: u64) -> u64 {
     nanos | ((1 << dropped) - 1)
 }
 
-fn p99(latencies: &BTreeMap<u64, u64>) -> Option<Duration> {
+fn p99(latencies: &SortedMap<u64, u64>) -> Option<Duration> {
     let mut above = latencies.values().sum::<u64>() / 100;
     for (nanos, count) in latencies.iter().rev() {
         if *count > above {

@@ -3,8 +3,7 @@
 //! A write counts as executed when its work and its wait are over, whatever becomes of its
 //! response. It is known by its content id, which no retry changes.
 
-use std::collections::BTreeSet;
-
+use hms_machine::sorted::SortedSet;
 use hms_machine::{Duration, Instant, Machine, ServiceId};
 use hms_scenario::model::Scenario;
 
@@ -27,7 +26,7 @@ pub(super) fn root_of(load: usize, ordinal: u64) -> u64 {
 #[derive(Clone, Debug)]
 pub(super) struct Writes {
     /// See [`Scenario::writes`].
-    pub(super) operations: BTreeSet<(ServiceId, usize)>,
+    pub(super) operations: SortedSet<(ServiceId, usize)>,
     executed: RecentIds,
     /// The requests of clients that have been counted.
     counted: RecentIds,
@@ -36,7 +35,7 @@ pub(super) struct Writes {
 impl Writes {
     pub(super) fn new(scenario: &Scenario) -> Self {
         Writes {
-            operations: scenario.writes(),
+            operations: scenario.writes().into_iter().collect(),
             executed: RecentIds::default(),
             counted: RecentIds::default(),
         }
@@ -46,8 +45,8 @@ impl Writes {
 #[derive(Clone, Debug, Default)]
 struct RecentIds {
     since: Instant,
-    newer: BTreeSet<u64>,
-    older: BTreeSet<u64>,
+    newer: SortedSet<u64>,
+    older: SortedSet<u64>,
 }
 
 impl RecentIds {

@@ -4,7 +4,7 @@
 //! word after a prefix such as `/users`, or among many others in its place. `/billing/refund`
 //! stays, and a plain user name may too.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use crate::route;
 
@@ -138,14 +138,14 @@ pub(crate) fn has_package(path: &str) -> bool {
 pub(crate) fn without_data(operations: &[(&str, usize)]) -> Vec<String> {
     let mut paths: Vec<Vec<&str>> =
         operations.iter().map(|(name, _)| name.split('/').collect()).collect();
-    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut counts: SortedMap<&str, usize> = SortedMap::new();
     for (path, (_, spans)) in paths.iter().zip(operations) {
         for part in &path[1..] {
             *counts.entry(part).or_default() += spans;
         }
     }
     for depth in 1..paths.iter().map(Vec::len).max().unwrap_or(0) {
-        let mut by_prefix: BTreeMap<String, Vec<&mut Vec<&str>>> = BTreeMap::new();
+        let mut by_prefix: SortedMap<String, Vec<&mut Vec<&str>>> = SortedMap::new();
         for path in paths.iter_mut().filter(|path| path.len() > depth) {
             if counts[path[depth]] < SPANS_OF_A_ROUTE_MIN && !is_route_part(path[depth]) {
                 by_prefix.entry(path[1..depth].join("/")).or_default().push(path);
@@ -153,7 +153,7 @@ pub(crate) fn without_data(operations: &[(&str, usize)]) -> Vec<String> {
         }
         let most = if depth == 1 { RARE_FIRST_WORDS_MAX } else { RARE_WORDS_MAX };
         for siblings in by_prefix.into_values() {
-            let distinct: BTreeSet<&str> = siblings.iter().map(|path| path[depth]).collect();
+            let distinct: SortedSet<&str> = siblings.iter().map(|path| path[depth]).collect();
             for path in siblings {
                 let is_private =
                     words(path[depth - 1]).any(|word| is_form_of(word, PRIVATE_PREFIXES));

@@ -1,10 +1,10 @@
 //! Changed files as a unified diff that `git apply` and `patch -p1` take.
 
-use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::ops::Range;
 
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedSet;
 
 use similar::{Algorithm, DiffOp, DiffTag, capture_diff_slices, group_diff_ops};
 
@@ -82,7 +82,7 @@ pub fn unified_diff(files: &[FileChange]) -> String {
 
 /// Whether a diff of these files shows a line that seems to hold a password, a token or a key.
 pub fn shows_secret(diff: &str, files: &[FileChange]) -> bool {
-    let shown = BTreeSet::from_iter(diff.lines().filter_map(|line| line.get(1..)));
+    let shown = SortedSet::from_iter(diff.lines().filter_map(|line| line.get(1..)));
     // The line that makes a value a secret may be outside the diff.
     let texts = files.iter().flat_map(|file| file.before.iter().chain([&file.after]));
     let documents = texts.flat_map(|text| text.split("\n---"));

@@ -4,14 +4,13 @@
 //! An imported scenario has kinds of one operation: `op`, `op#2`. A real system cannot tell them
 //! apart, so they go out as one operation, and what is written for it applies to all of them.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_inputs::Inputs;
 use hms_inputs::parameters::parameters;
 use hms_interop::settings::{self as real, Call, Request, Service, Setting, Unsupported};
 use hms_interop::source::Source;
 use hms_machine::ServiceId;
 use hms_machine::protocol::operation_of;
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_scenario::model::{CallPolicy, Scenario};
 use hms_search::Recommendation;
 use hms_stack::{Configuration, Value};
@@ -23,7 +22,7 @@ pub(crate) struct Translation {
     services: Vec<Service>,
     calls: Vec<Call>,
     /// Each kind of call and each service of the scenario, with its scope for the exporters.
-    places: BTreeMap<Scope, real::Scope>,
+    places: SortedMap<Scope, real::Scope>,
 }
 
 /// What an export does to the baseline.
@@ -46,8 +45,8 @@ impl Translation {
         let services: Vec<Service> = services
             .map(|service| Service { name: service.name.clone(), replicas: service.replicas })
             .collect();
-        let mut calls = BTreeMap::new();
-        let mut places = BTreeMap::new();
+        let mut calls = SortedMap::new();
+        let mut places = SortedMap::new();
         for (scope, call) in calls_of(inputs.stated_scenario()) {
             places.insert(scope, call.scope());
             let is_write = call.is_write;
@@ -81,7 +80,7 @@ impl Translation {
     ) -> Result<Effect, String> {
         let Recommendation { inputs, changes, .. } = recommendation;
         let mut recommended = inputs.stack().clone();
-        let mut keys = BTreeSet::new();
+        let mut keys = SortedSet::new();
         for (scope, key, value) in changes {
             recommended = with_setting(&recommended, scope, key, *value);
             keys.insert(*key);
@@ -121,15 +120,15 @@ impl Translation {
     }
 
     /// The scopes of a stack file that a scope of the exporters stands for.
-    fn scopes_of(&self, scope: &real::Scope) -> BTreeSet<Scope> {
+    fn scopes_of(&self, scope: &real::Scope) -> SortedSet<Scope> {
         let (from, to, operation) = match scope {
-            real::Scope::Stack => return BTreeSet::from([Scope::ALL_CALLS]),
-            real::Scope::Service(name) => return BTreeSet::from([Scope::Service(name.clone())]),
+            real::Scope::Stack => return SortedSet::from([Scope::ALL_CALLS]),
+            real::Scope::Service(name) => return SortedSet::from([Scope::Service(name.clone())]),
             real::Scope::Calls { from, to, operation } => (from, to, operation),
         };
         let with = |operation| Scope::Calls { from: from.clone(), to: to.clone(), operation };
         if operation.is_none() {
-            return BTreeSet::from([with(None)]);
+            return SortedSet::from([with(None)]);
         }
         let covered = self.places.iter().filter(|(_, real_place)| scope.covers(real_place));
         let of_kind = |(place, _): (&Scope, _)| match place {

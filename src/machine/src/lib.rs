@@ -25,6 +25,7 @@ mod random;
 mod reason;
 mod record;
 pub mod sort;
+pub mod sorted;
 mod stack_fault;
 pub mod statistics;
 pub mod system;

@@ -1,7 +1,6 @@
 //! What a program measures about itself: counters, gauges, histograms and timers.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, Instant};
 
 use crate::histogram::usual_limits;
@@ -118,8 +117,8 @@ struct Recorded {
 pub struct Registry {
     series_max: usize,
     precision: Precision,
-    metrics: BTreeMap<String, Metric>,
-    by_key: BTreeMap<Key, Slot>,
+    metrics: SortedMap<String, Metric>,
+    by_key: SortedMap<Key, Slot>,
     /// In the order of registration.
     slots: Vec<(Key, Slot)>,
     counters: Vec<u64>,
@@ -141,8 +140,8 @@ impl Registry {
         Registry {
             series_max,
             precision,
-            metrics: BTreeMap::new(),
-            by_key: BTreeMap::new(),
+            metrics: SortedMap::new(),
+            by_key: SortedMap::new(),
             slots: Vec::new(),
             counters: Vec::new(),
             gauges: Vec::new(),

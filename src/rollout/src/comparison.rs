@@ -260,7 +260,7 @@ mod tests {
     #[test]
     fn every_order_is_visited_once() {
         let mut order = vec![false, false, true, true, true];
-        let mut seen = std::collections::BTreeSet::from([order.clone()]);
+        let mut seen = hms_machine::sorted::SortedSet::from([order.clone()]);
         while next_order(&mut order) {
             assert!(seen.insert(order.clone()));
         }

@@ -1,9 +1,10 @@
 //! Versions of a document: what changed, when, by whom and why.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 
 use hms_machine::Instant;
+use hms_machine::sorted::{SortedMap, SortedSet};
 use serde::{Deserialize, Serialize};
 
 use crate::parameters::{Mistake, Schema, Value, Values};
@@ -93,10 +94,10 @@ pub enum EditError {
 #[derive(Clone, Debug)]
 pub struct History {
     schema: Schema,
-    revisions: BTreeMap<Version, Revision>,
+    revisions: SortedMap<Version, Revision>,
     newest: Version,
     /// Versions that are in use beside the newest.
-    held: BTreeSet<Version>,
+    held: SortedSet<Version>,
 }
 
 impl History {
@@ -112,19 +113,19 @@ impl History {
         }
         let newest = Version(1);
         let revisions =
-            BTreeMap::from([(newest, Revision { version: newest, values, note, restores: None })]);
-        Ok(History { schema, revisions, newest, held: BTreeSet::new() })
+            SortedMap::from([(newest, Revision { version: newest, values, note, restores: None })]);
+        Ok(History { schema, revisions, newest, held: SortedSet::new() })
     }
 
     /// A history of revisions that were stored; `None` without any.
     pub fn resume(schema: Schema, revisions: Vec<Revision>) -> Option<History> {
-        let revisions: BTreeMap<_, _> =
+        let revisions: SortedMap<_, _> =
             revisions.into_iter().map(|revision| (revision.version, revision)).collect();
         Some(History {
             schema,
             newest: *revisions.keys().next_back()?,
             revisions,
-            held: BTreeSet::new(),
+            held: SortedSet::new(),
         })
     }
 
@@ -215,7 +216,7 @@ impl History {
     /// [`EditError::Missing`].
     pub fn diff(&self, from: Version, to: Version) -> Result<Vec<Difference>, EditError> {
         let (from, to) = (&self.get(from)?.values, &self.get(to)?.values);
-        let names: BTreeSet<&String> = from.keys().chain(to.keys()).collect();
+        let names: SortedSet<&String> = from.keys().chain(to.keys()).collect();
         let difference = |name: &String| {
             let (before, after) = (from.get(name).cloned(), to.get(name).cloned());
             (before != after).then(|| Difference { name: name.clone(), before, after })

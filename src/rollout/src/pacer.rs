@@ -1,7 +1,8 @@
 //! Pacing: how many hosts change or restart at a time, and how long each may take.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Instant, NodeId};
 
 /// A queue of orders to hosts, of which only a few are under way at a time.
@@ -12,12 +13,12 @@ use hms_machine::{Instant, NodeId};
 pub struct Pacer<T> {
     waiting: VecDeque<(NodeId, T)>,
     /// Orders that are not confirmed, with their deadlines.
-    under_way: BTreeMap<NodeId, (T, Instant)>,
+    under_way: SortedMap<NodeId, (T, Instant)>,
 }
 
 impl<T> Default for Pacer<T> {
     fn default() -> Self {
-        Pacer { waiting: VecDeque::new(), under_way: BTreeMap::new() }
+        Pacer { waiting: VecDeque::new(), under_way: SortedMap::new() }
     }
 }
 

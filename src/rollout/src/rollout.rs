@@ -1,7 +1,8 @@
 //! One plan under way: its waves, the pace of their orders, and the rollback.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
+use hms_machine::sorted::SortedSet;
 use hms_machine::{Instant, NodeId};
 
 use crate::effect::{Effect, Order};
@@ -18,9 +19,9 @@ pub(crate) struct Rollout {
     waves: Waves,
     pacer: Pacer<Order>,
     /// Hosts that were told to change.
-    changed: BTreeSet<NodeId>,
+    changed: SortedSet<NodeId>,
     /// Hosts that do not exist any more.
-    gone: BTreeSet<NodeId>,
+    gone: SortedSet<NodeId>,
     pub(crate) cause: Option<RollbackCause>,
     /// The version with the old document, since the rollback began.
     rollback: Option<Version>,
@@ -36,7 +37,11 @@ impl Rollout {
     }
 
     /// A rollout of which only the hosts that may have changed are known. It has to be rolled back.
-    pub(crate) fn interrupted(plan: RolloutPlan, hosts: BTreeSet<NodeId>, now: Instant) -> Rollout {
+    pub(crate) fn interrupted(
+        plan: RolloutPlan,
+        hosts: SortedSet<NodeId>,
+        now: Instant,
+    ) -> Rollout {
         Rollout {
             changed: hosts,
             cause: Some(RollbackCause::Interrupted),
@@ -48,8 +53,8 @@ impl Rollout {
         Rollout {
             waves,
             pacer: Pacer::default(),
-            changed: BTreeSet::new(),
-            gone: BTreeSet::new(),
+            changed: SortedSet::new(),
+            gone: SortedSet::new(),
             cause: None,
             rollback: None,
             effects: VecDeque::new(),

@@ -1,7 +1,8 @@
 //! The waves of one plan: which hosts change next, and whether those that have changed are sound.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, Instant, NodeId};
 
 use crate::effect::Order;
@@ -24,15 +25,15 @@ pub struct Waves {
     /// When the stage began.
     since: Instant,
     /// For each wave that was reached, by series.
-    judges: Vec<BTreeMap<u32, Judge>>,
+    judges: Vec<SortedMap<u32, Judge>>,
     /// When each of them last compared something.
     last_compared: Vec<Instant>,
     /// In which waves a host is on which side.
-    sides: BTreeMap<NodeId, Vec<(usize, Side)>>,
+    sides: SortedMap<NodeId, Vec<(usize, Side)>>,
     /// Orders that the owner has not taken yet.
     orders: VecDeque<Order>,
     /// The versions that hosts of the changing wave still have to confirm.
-    unconfirmed: BTreeMap<NodeId, Version>,
+    unconfirmed: SortedMap<NodeId, Version>,
     cause: Option<RollbackCause>,
     /// The latest time that is known.
     now: Instant,
@@ -52,7 +53,7 @@ impl Waves {
 
     /// A plan of which no wave is left to do.
     pub(crate) fn skipped(plan: RolloutPlan, now: Instant) -> Waves {
-        let mut sides: BTreeMap<NodeId, Vec<(usize, Side)>> = BTreeMap::new();
+        let mut sides: SortedMap<NodeId, Vec<(usize, Side)>> = SortedMap::new();
         for (index, wave) in plan.waves.iter().enumerate() {
             for (hosts, side) in [(&wave.hosts, Side::Canary), (&wave.baseline, Side::Baseline)] {
                 hosts.iter().for_each(|host| sides.entry(*host).or_default().push((index, side)));
@@ -66,7 +67,7 @@ impl Waves {
             last_compared: Vec::new(),
             sides,
             orders: VecDeque::new(),
-            unconfirmed: BTreeMap::new(),
+            unconfirmed: SortedMap::new(),
             cause: None,
             now,
         }
@@ -204,7 +205,7 @@ impl Waves {
 
     /// Orders a wave to change and its baseline to restart.
     fn begin_wave(&mut self, wave: usize, now: Instant) {
-        self.judges.push(BTreeMap::new());
+        self.judges.push(SortedMap::new());
         self.last_compared.push(now);
         let Wave { hosts, baseline, .. } = &self.plan.waves[wave];
         // The two sides take turns, so that they start at the same time whatever the pace.
@@ -260,7 +261,7 @@ impl Waves {
 }
 
 /// The verdict on a wave: that of the series which matters most.
-fn verdict_of(judges: &BTreeMap<u32, Judge>) -> CanaryVerdict {
+fn verdict_of(judges: &SortedMap<u32, Judge>) -> CanaryVerdict {
     let weight = |verdict: &CanaryVerdict| match verdict {
         CanaryVerdict::Inconclusive { traffic } if *traffic < 1.0 => *traffic,
         CanaryVerdict::Sound => 1.0,

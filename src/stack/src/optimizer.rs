@@ -9,9 +9,8 @@
 //! parameter, and is then a push like any other. After a step that has stayed, the planner is asked
 //! again, until it finds nothing that is clearly better.
 
-use std::collections::BTreeMap;
-
 use hms_machine::change::{ChangeId, ChangeStep, Conditions, Losses, Proposal};
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, Instant, NodeId};
 
 use crate::tunables::{Scale, Tunable, Value, choices, hours, mins, parameters, secs};
@@ -191,7 +190,7 @@ pub(crate) fn describe(conditions: &Conditions) -> String {
 struct Window {
     polls: u64,
     /// Responses of each node, and the sum of their round trips.
-    responses: BTreeMap<NodeId, (u64, Duration)>,
+    responses: SortedMap<NodeId, (u64, Duration)>,
     losses: Losses,
     /// Whether a service was without any ready replica.
     had_outage: bool,

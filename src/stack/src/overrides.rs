@@ -4,11 +4,11 @@
 //! Where several overrides set one parameter of a call, the one that names most of `from`, `to` and
 //! `operation` wins, and among equals the later one.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 use hms_machine::{CallSource, ServiceId};
 
 use crate::tunables::{Tunable, Value, Visitor, hours, secs, us};
@@ -41,7 +41,7 @@ pub struct CallNames<'a> {
 }
 
 /// Values by the names of their parameters.
-pub type Settings = BTreeMap<&'static str, Value>;
+pub type Settings = SortedMap<&'static str, Value>;
 
 /// One `[[override]]` table.
 #[derive(Clone, Debug, PartialEq)]

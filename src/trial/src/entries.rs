@@ -1,8 +1,7 @@
 //! What the users of each entry have met in a run. An *entry* is a service that loads call.
 
-use std::collections::BTreeSet;
-
 use hms_machine::ServiceId;
+use hms_machine::sorted::SortedSet;
 use hms_scenario::model::Scenario;
 use hms_sim::world::Recorder;
 
@@ -10,7 +9,7 @@ use crate::overdue::{AllRequests, latencies};
 
 /// The entries of a scenario, in the order of its services.
 pub fn entries(scenario: &Scenario) -> Vec<ServiceId> {
-    Vec::from_iter(BTreeSet::from_iter(scenario.loads.iter().map(|load| load.service)))
+    Vec::from_iter(SortedSet::from_iter(scenario.loads.iter().map(|load| load.service)))
 }
 
 /// The figures of one entry. They are defined as the objectives of all users are, but are 0 where

@@ -6,8 +6,7 @@
 //! A move that a node asks for and the move that the leader orders are one action. An order that is
 //! taken back because the agent works was no action: nothing was done.
 
-use std::collections::BTreeSet;
-
+use hms_machine::sorted::SortedSet;
 use hms_machine::{AgentId, Cause, Duration, Instant, NodeId, Record, Rung};
 use hms_sim::world::{HarmRow, TraceKind, TraceRow};
 
@@ -59,7 +58,7 @@ pub(crate) fn collect(trace: &[TraceRow]) -> Vec<Recovery> {
 pub(crate) fn with_withdrawn(trace: &[TraceRow]) -> Vec<Recovery> {
     let mut all: Vec<Recovery> = Vec::new();
     // Agents whose open move the leader has ordered as well.
-    let mut ordered: BTreeSet<AgentId> = BTreeSet::new();
+    let mut ordered: SortedSet<AgentId> = SortedSet::new();
     for row in trace {
         match row.kind {
             TraceKind::Stack {

@@ -351,7 +351,7 @@ impl Scale {
         let settings = parameters
             .filter_map(|(tunable, value)| Some((tunable.name, scaled(tunable.name, value)?)));
         let mut tables = stack.overrides.tables().to_vec();
-        for (name, value) in tables.iter_mut().flat_map(|table| &mut table.settings) {
+        for (name, value) in tables.iter_mut().flat_map(|table| table.settings.iter_mut()) {
             *value = scaled(name, *value).unwrap_or(*value);
         }
         Configuration {

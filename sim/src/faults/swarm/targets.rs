@@ -1,8 +1,7 @@
 //! The targets of a swarm's faults.
 
-use std::collections::BTreeSet;
-
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedSet;
 use hms_machine::{Draw, NodeId, Purpose, ServiceId, Streams};
 use hms_scenario::model::{Arrivals, PartitionShape, Scenario, SwarmKind};
 
@@ -24,7 +23,7 @@ pub(in crate::faults) struct Ground<'a> {
     /// Racks and zones that hold some hosts and not all.
     domains: Vec<Vec<NodeId>>,
     /// A minority of the hosts: only their stored data may be damaged.
-    expendable: BTreeSet<NodeId>,
+    expendable: SortedSet<NodeId>,
     /// Services that have agents.
     services: Vec<ServiceId>,
 }
@@ -238,7 +237,7 @@ impl<'a> Ground<'a> {
     /// One zone against the rest, or a random half or less against the rest.
     fn two_sides(&self, draw: &mut Draw) -> (Vec<NodeId>, Vec<NodeId>) {
         let by_zone = self.zones.len() >= 2 && draw.below(2) == 0;
-        let one: BTreeSet<NodeId> = if by_zone {
+        let one: SortedSet<NodeId> = if by_zone {
             draw.pick(&self.zones).expect("there are two zones").iter().copied().collect()
         } else {
             let size = 1 + draw.below(self.hosts.len() as u64 / 2) as usize;

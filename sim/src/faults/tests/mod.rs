@@ -431,7 +431,7 @@ fn a_shrunk_schedule_keeps_keys_and_renumbers_ids() {
 #[test]
 fn the_keys_of_all_faults_differ() {
     let schedule = schedule(&with_rules(busy()), 7);
-    let keys: std::collections::BTreeSet<_> =
+    let keys: hms_machine::sorted::SortedSet<_> =
         schedule.faults.iter().map(|fault| fault.key).collect();
     assert_eq!(keys.len(), schedule.faults.len());
 }

@@ -1,7 +1,6 @@
 //! What a swarm promises.
 
-use std::collections::BTreeSet;
-
+use hms_machine::sorted::SortedSet;
 use hms_machine::{Duration, Seed, Streams};
 use hms_scenario::model::{
     Arrivals, DiskFailure, FaultKind, LinkFault, PartitionShape, Scenario, Swarm, SwarmKind,
@@ -42,7 +41,7 @@ fn long(kinds: &[SwarmKind], intensity: f64) -> Schedule {
     schedule(&scenario, 11)
 }
 
-fn kinds_of(schedule: &Schedule) -> BTreeSet<&str> {
+fn kinds_of(schedule: &Schedule) -> SortedSet<&str> {
     schedule
         .faults
         .iter()
@@ -152,7 +151,7 @@ fn every_shape_of_partition_appears_and_names_hosts_only_once() {
             },
         };
         shapes[index] += 1;
-        assert_eq!(named.iter().collect::<BTreeSet<_>>().len(), named.len(), "{shape:?}");
+        assert_eq!(named.iter().collect::<SortedSet<_>>().len(), named.len(), "{shape:?}");
         if index == 2 {
             assert!(named.len() < 9, "nobody sees both sides of {shape:?}");
         }
@@ -170,7 +169,7 @@ fn stored_data_is_damaged_on_a_minority_of_the_hosts() {
                 | FaultKind::Disk(DiskFailure::BitFlips { .. } | DiskFailure::Misdirected { .. })
         )
     });
-    let hosts: BTreeSet<_> = damaging
+    let hosts: SortedSet<_> = damaging
         .flat_map(|fault| match &fault.victims {
             Victims::Nodes(nodes) => nodes.clone(),
             other => panic!("{other}"),

@@ -1,8 +1,7 @@
 //! Calls that failed or were refused: retries, fallback responses and errors, as the caller's node
 //! decides.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{CallOutcome, Context, FallbackResponse, Input, Origin, Purpose};
 use hms_scenario::file::FanOut;
 use hms_scenario::model::{Arrivals, Call, FaultKind};
@@ -34,13 +33,13 @@ fn broken_and_unstated() -> Scenario {
 }
 
 /// How many attempts each call has made.
-fn attempts(simulation: &Toys) -> BTreeMap<u32, usize> {
-    let mut by_trace: BTreeMap<u64, u32> = BTreeMap::new();
+fn attempts(simulation: &Toys) -> SortedMap<u32, usize> {
+    let mut by_trace: SortedMap<u64, u32> = SortedMap::new();
     toy(simulation, INGRESS)
         .ends()
         .iter()
         .for_each(|end| *by_trace.entry(end.trace).or_default() += 1);
-    let mut counts = BTreeMap::new();
+    let mut counts = SortedMap::new();
     by_trace.into_values().for_each(|attempts| *counts.entry(attempts).or_default() += 1);
     counts
 }

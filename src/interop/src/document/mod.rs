@@ -18,8 +18,9 @@ mod tests;
 mod usage;
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::ops::Range;
+
+use hms_machine::sorted::SortedMap;
 
 pub use self::data::Data;
 pub use self::node::Node;
@@ -91,9 +92,9 @@ pub struct Document {
     slots: Vec<Slot>,
     roots: Vec<Id>,
     /// The `<<` entry of each mapping that has one.
-    merges: BTreeMap<Id, Entry>,
+    merges: SortedMap<Id, Entry>,
     /// What edited values held in the file.
-    originals: BTreeMap<Id, Content>,
+    originals: SortedMap<Id, Content>,
     usage: RefCell<Usage>,
     placeholders: Vec<Place>,
 }
@@ -114,8 +115,8 @@ impl Document {
             is_new: true,
             slots: Vec::new(),
             roots: Vec::new(),
-            merges: BTreeMap::new(),
-            originals: BTreeMap::new(),
+            merges: SortedMap::new(),
+            originals: SortedMap::new(),
             usage: RefCell::default(),
             placeholders: Vec::new(),
         }

@@ -1,9 +1,9 @@
 //! Builds the tree of a file from the events of saphyr-parser, within the limits.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use hms_machine::sorted::{SortedMap, SortedSet};
 use saphyr_parser::{Event, Marker, Parser, ScalarStyle, Span};
 
 use super::{
@@ -40,7 +40,7 @@ pub(super) fn parse(source: &Source) -> Result<Document, BadInput> {
     }
     let body = source.text.trim_start_matches('\u{feff}');
     let mut body = join_surrogates(body);
-    build(source, &body, BTreeSet::new())
+    build(source, &body, SortedSet::new())
         .or_else(|error| {
             let padded = error.cause.contains(SHALLOW).then(|| pad_lines(body.to_mut()));
             padded.flatten().map_or(Err(error), |lines| build(source, &body, lines))
@@ -49,7 +49,7 @@ pub(super) fn parse(source: &Source) -> Result<Document, BadInput> {
             if !may_have_placeholders(source) || !body.contains("{{") {
                 return Err(error);
             }
-            build(source, &placeholders::mask(&body), BTreeSet::new()).map_err(|_| error)
+            build(source, &placeholders::mask(&body), SortedSet::new()).map_err(|_| error)
         })
 }
 
@@ -61,8 +61,8 @@ fn may_have_placeholders(source: &Source) -> bool {
 
 /// Between brackets or quotes, kubectl takes any indentation, and the parser does not. Indents the
 /// lines that it refuses, and returns their numbers if the text is then valid.
-fn pad_lines(text: &mut String) -> Option<BTreeSet<usize>> {
-    let mut padded = BTreeSet::new();
+fn pad_lines(text: &mut String) -> Option<SortedSet<usize>> {
+    let mut padded = SortedSet::new();
     while let Some(error) = Parser::new_from_str(text).find_map(Result::err) {
         let mut offsets = Offsets::new(text, 0);
         let line = error.marker().line();
@@ -88,14 +88,14 @@ fn pad_lines(text: &mut String) -> Option<BTreeSet<usize>> {
 }
 
 /// `body` is the text of the source as the parser takes it.
-fn build(source: &Source, body: &str, padded: BTreeSet<usize>) -> Result<Document, BadInput> {
+fn build(source: &Source, body: &str, padded: SortedSet<usize>) -> Result<Document, BadInput> {
     let start = source.text.len() - source.text.trim_start_matches('\u{feff}').len();
     let mut builder = Builder {
         text: &source.text,
         offsets: Offsets { padded, ..Offsets::new(&source.text, start) },
         document: Document { source: source.clone(), is_new: false, ..Document::new("") },
         open: Vec::new(),
-        anchors: BTreeMap::new(),
+        anchors: SortedMap::new(),
         alias_values: 0,
         quoted_until: 0,
         has_placeholders: may_have_placeholders(source),
@@ -154,7 +154,7 @@ struct Offsets<'a> {
     text: &'a str,
     line_starts: Vec<usize>,
     /// The lines before which the parser has seen [`PADDING`].
-    padded: BTreeSet<usize>,
+    padded: SortedSet<usize>,
     /// The last answer. Going on from it keeps a file of one long line linear.
     line: usize,
     column: usize,
@@ -166,7 +166,7 @@ impl<'a> Offsets<'a> {
         let ends_line = |offset: &usize| !text[*offset..].starts_with("\r\n");
         let breaks = text.match_indices(['\n', '\r']).map(|found| found.0).filter(ends_line);
         let line_starts = [start].into_iter().chain(breaks.map(|offset| offset + 1)).collect();
-        Offsets { text, line_starts, padded: BTreeSet::new(), line: 1, column: 0, offset: start }
+        Offsets { text, line_starts, padded: SortedSet::new(), line: 1, column: 0, offset: start }
     }
 
     fn line_start(&self, line: usize) -> usize {
@@ -212,7 +212,7 @@ struct Builder<'a> {
     offsets: Offsets<'a>,
     document: Document,
     open: Vec<Open>,
-    anchors: BTreeMap<usize, Id>,
+    anchors: SortedMap<usize, Id>,
     alias_values: usize,
     /// The end of the last quoted or block scalar with braces, which are no sign of a template.
     quoted_until: usize,
@@ -327,7 +327,7 @@ impl Builder<'_> {
     fn entries(&mut self, members: &[Id]) -> Result<(Vec<Entry>, Option<Entry>), BadInput> {
         let mut entries = Vec::new();
         let mut merge = None;
-        let mut keys = BTreeSet::new();
+        let mut keys = SortedSet::new();
         for [key, value] in members.as_chunks().0 {
             let Slot { span, line, content, .. } = self.document.slot(*key).clone();
             let at = line.unwrap_or(1);

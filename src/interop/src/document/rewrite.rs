@@ -1,9 +1,9 @@
 //! Finds the edits of the text that turn the parsed tree into the edited one.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::data::{Layout, quoted};
 use super::parse::{after_colon, merged_maps, skip_properties};
@@ -14,7 +14,7 @@ pub(super) fn rewrite(document: &Document) -> String {
     let text = &document.source.text;
     let layout = layout_of(document);
     let mut writer =
-        Writer { document, text, layout, edits: Vec::new(), replaced: BTreeSet::new() };
+        Writer { document, text, layout, edits: Vec::new(), replaced: SortedSet::new() };
     let (written, new): (Vec<Id>, Vec<Id>) =
         document.roots.iter().partition(|root| document.is_written(**root));
     for root in written {
@@ -92,7 +92,7 @@ struct Writer<'a> {
     layout: Layout<'a>,
     edits: Vec<Edit>,
     /// Values whose text is gone, and with it any anchor.
-    replaced: BTreeSet<Id>,
+    replaced: SortedSet<Id>,
 }
 
 impl<'a> Writer<'a> {
@@ -147,7 +147,7 @@ impl<'a> Writer<'a> {
         old: &'a [Entry],
         new: &'a [Entry],
     ) -> (Vec<Member<'a>>, Vec<Addition<'a>>) {
-        let wanted: BTreeSet<Id> = new.iter().map(|entry| entry.value).collect();
+        let wanted: SortedSet<Id> = new.iter().map(|entry| entry.value).collect();
         let merge = self.document.merges.get(&id);
         let inherited = merge.and_then(|merge| self.inherited(merge.value, new));
         let mut members = Vec::new();
@@ -177,9 +177,9 @@ impl<'a> Writer<'a> {
 
     /// What a merge key gives in the new text; `None` if it has to go, because its anchor is gone
     /// or has a key that is not wanted.
-    fn inherited(&self, merge: Id, wanted: &[Entry]) -> Option<BTreeMap<&'a str, Id>> {
-        let wanted: BTreeSet<&str> = wanted.iter().map(|entry| &*entry.key).collect();
-        let mut inherited = BTreeMap::new();
+    fn inherited(&self, merge: Id, wanted: &[Entry]) -> Option<SortedMap<&'a str, Id>> {
+        let wanted: SortedSet<&str> = wanted.iter().map(|entry| &*entry.key).collect();
+        let mut inherited = SortedMap::new();
         for parent in merged_maps(self.document, merge) {
             // A mapping that is not a plain alias is written out as soon as it would matter.
             let anchor = match self.document.slot(parent).form {
@@ -221,7 +221,7 @@ impl<'a> Writer<'a> {
             }
         };
         let mut members: Vec<Member<'_>> = old.iter().map(member).collect();
-        let indices: BTreeMap<Id, usize> = old.iter().copied().zip(0..).collect();
+        let indices: SortedMap<Id, usize> = old.iter().copied().zip(0..).collect();
         let mut additions = Vec::new();
         let mut after = None;
         for item in new {

@@ -1,6 +1,6 @@
 //! Which values of a document its readers have asked for.
 
-use std::collections::BTreeMap;
+use hms_machine::sorted::SortedMap;
 
 /// How much of a value is accounted for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,7 +17,7 @@ pub(super) enum Mark {
 pub(super) struct Usage {
     marks: Vec<Mark>,
     /// The key that a reader has missed, for a value whose own is nearly that.
-    pub(super) meant: BTreeMap<usize, String>,
+    pub(super) meant: SortedMap<usize, String>,
 }
 
 impl Usage {

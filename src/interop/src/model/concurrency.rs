@@ -1,6 +1,6 @@
 //! What a service's language and the overlaps of its own spans say about its workers.
 
-use std::collections::BTreeMap;
+use hms_machine::sorted::SortedMap;
 
 use super::evidence::common;
 use super::identity::running;
@@ -29,7 +29,7 @@ pub(crate) struct Concurrency {
 impl Concurrency {
     pub(super) fn of(visits: &[Visit]) -> Concurrency {
         let own_span = |visit: &Visit| (visit.start, visit.duration - visit.gap);
-        let mut by_instance: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        let mut by_instance: SortedMap<_, Vec<_>> = SortedMap::new();
         for visit in visits.iter().filter(|visit| visit.instance.replica > 0) {
             by_instance.entry(visit.instance).or_default().push(own_span(visit));
         }

@@ -1,8 +1,7 @@
 //! What spans show of a request besides its times: what a proxy sees, and whether it writes.
 
-use std::collections::BTreeMap;
-
 use hms_machine::protocol::{ErrorStatus, Protocol, method_and_path};
+use hms_machine::sorted::SortedMap;
 
 use super::Role;
 use super::requests::{Origin, Request, Requests};
@@ -79,7 +78,7 @@ pub(super) fn gather(
     spans: &Spans,
 ) -> (Vec<Evidence>, Vec<u32>) {
     let mut list = Vec::new();
-    let mut known = BTreeMap::new();
+    let mut known = SortedMap::new();
     let position = |(request, operation): (&Request, Symbol)| {
         let span = requests.span(request);
         let inner = &requests.spans[request.named_by as usize];
@@ -301,8 +300,8 @@ pub(super) fn error_status<'a>(
     counts.into_iter().find(|(_, count)| 2 * count > errors)?.0.as_error()
 }
 
-fn tally<T: Ord>(values: impl Iterator<Item = T>) -> BTreeMap<T, usize> {
-    let mut counts = BTreeMap::new();
+fn tally<T: Ord>(values: impl Iterator<Item = T>) -> SortedMap<T, usize> {
+    let mut counts = SortedMap::new();
     for value in values {
         *counts.entry(value).or_default() += 1;
     }

@@ -5,9 +5,9 @@
 //! happens together in a trace also happens together in the scenario.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::visits::Visit;
 use super::{Call, Mode, Target};
@@ -63,7 +63,7 @@ impl Kind {
     }
 }
 
-type Shape = BTreeSet<Target>;
+type Shape = SortedSet<Target>;
 
 /// How one request called one target.
 #[derive(Clone, Copy, Debug)]
@@ -114,7 +114,7 @@ impl Sorted {
 
     /// The kinds of one operation's requests.
     pub(super) fn kinds(&self, requests: &[usize]) -> Vec<Kind> {
-        let mut by_shape: BTreeMap<Shape, Vec<usize>> = BTreeMap::new();
+        let mut by_shape: SortedMap<Shape, Vec<usize>> = SortedMap::new();
         for &request in requests {
             let shape = self.visits[request].calls().map(|call| self.targets[call]).collect();
             by_shape.entry(shape).or_default().push(request);
@@ -198,8 +198,8 @@ impl Sorted {
         calls
     }
 
-    fn tally(&self, kind: &Kind) -> BTreeMap<Target, Tally> {
-        let mut tallies: BTreeMap<Target, Tally> = BTreeMap::new();
+    fn tally(&self, kind: &Kind) -> SortedMap<Target, Tally> {
+        let mut tallies: SortedMap<Target, Tally> = SortedMap::new();
         for &request in &kind.complete {
             let calls = self.visits[request].calls().len();
             for (target, usage) in self.usages(request) {
@@ -227,8 +227,8 @@ impl Sorted {
         tallies
     }
 
-    fn usages(&self, request: usize) -> BTreeMap<Target, Usage> {
-        let mut usages: BTreeMap<Target, Usage> = BTreeMap::new();
+    fn usages(&self, request: usize) -> SortedMap<Target, Usage> {
+        let mut usages: SortedMap<Target, Usage> = SortedMap::new();
         let mut group = 0;
         // Of the calls so far, the one that ends last.
         let mut latest: Option<&Visit> = None;
@@ -262,7 +262,7 @@ impl Sorted {
         if !self.has_parallel_calls {
             return vec![false; order.len()];
         }
-        let index_of: BTreeMap<Target, usize> = order.iter().copied().zip(0..).collect();
+        let index_of: SortedMap<Target, usize> = order.iter().copied().zip(0..).collect();
         let mut leads = vec![0_i64; order.len()];
         for &request in &kind.complete {
             let usages = self.usages(request).into_iter();
@@ -283,10 +283,10 @@ impl Sorted {
     ///
     /// It includes the way from the caller and back, and the delays between parallel calls.
     pub(super) fn own_times(&self, kind: &Kind, calls: &[Call]) -> Vec<f64> {
-        let plan: BTreeMap<Target, &Call> = calls.iter().map(|call| (call.target, call)).collect();
+        let plan: SortedMap<Target, &Call> = calls.iter().map(|call| (call.target, call)).collect();
         let own_time = |request: &Visit| {
             let mut in_sequence = 0.0;
-            let mut stages: BTreeMap<u32, u64> = BTreeMap::new();
+            let mut stages: SortedMap<u32, u64> = SortedMap::new();
             for index in request.calls() {
                 let call = plan[&self.targets[index]];
                 let duration = self.visits[index].duration;
@@ -308,7 +308,7 @@ impl Sorted {
     /// The share that fails of the requests whose required calls succeed.
     pub(super) fn own_errors(&self, kind: &Kind, calls: &[Call]) -> f64 {
         let required = calls.iter().filter(|call| call.mode == Mode::Required);
-        let required: BTreeSet<Target> = required.map(|call| call.target).collect();
+        let required: SortedSet<Target> = required.map(|call| call.target).collect();
         let is_fatal =
             |call: usize| self.visits[call].has_failed && required.contains(&self.targets[call]);
         let mut unharmed = 0_u32;

@@ -37,11 +37,10 @@ mod throttling;
 mod times;
 mod visits;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::Duration;
 use hms_machine::protocol::{ErrorStatus, Protocol, Wire, operation_of};
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 pub(crate) use self::concurrency::Concurrency;
 pub(crate) use self::evidence::Access;
@@ -105,7 +104,7 @@ pub struct Service {
     /// Its requests, as their callers saw them.
     pub figures: Figures,
     /// The ports at which its spans say that it serves.
-    pub(crate) ports: BTreeSet<u16>,
+    pub(crate) ports: SortedSet<u16>,
     /// Its name in the files of a proxy, if that is not like its own.
     pub(crate) backend: Option<String>,
     pub(crate) protocol: Option<Protocol>,
@@ -194,7 +193,7 @@ pub struct Load {
     /// The requests, as the first span of each shows them.
     pub figures: Figures,
     /// The requests of each operation, by position.
-    pub(crate) mix: BTreeMap<usize, usize>,
+    pub(crate) mix: SortedMap<usize, usize>,
 }
 
 impl Model {
@@ -226,9 +225,9 @@ impl Model {
 
     /// The calls that the traced requests cause if none fails, by the positions of caller and
     /// callee. Requests from outside have no caller.
-    pub fn call_counts(&self) -> BTreeMap<(Option<usize>, usize), f64> {
-        let mut counts = BTreeMap::new();
-        let mut open: BTreeMap<Target, f64> = BTreeMap::new();
+    pub fn call_counts(&self) -> SortedMap<(Option<usize>, usize), f64> {
+        let mut counts = SortedMap::new();
+        let mut open: SortedMap<Target, f64> = SortedMap::new();
         for load in &self.loads {
             counts.insert((None, load.service), load.figures.requests as f64);
             for (&operation, &requests) in &load.mix {
@@ -307,7 +306,7 @@ pub fn measure(mut spans: Spans) -> Result<Model, BadInput> {
 ///
 /// Callees are fitted first, since the kind of a request depends on the kinds that it calls.
 fn fit_services(visits: &Visits, spans: &Spans) -> (Vec<Service>, Vec<Target>) {
-    let mut by_service: BTreeMap<Symbol, Vec<usize>> = BTreeMap::new();
+    let mut by_service: SortedMap<Symbol, Vec<usize>> = SortedMap::new();
     for (position, visit) in visits.list.iter().enumerate() {
         by_service.entry(visit.service).or_default().push(position);
     }
@@ -340,13 +339,13 @@ fn stated_sampling(visits: &Visits, notes: &mut Vec<Note>) -> Option<f64> {
 }
 
 fn loads(entries: &[Visit], targets: &[Target]) -> Vec<Load> {
-    let mut by_service: BTreeMap<usize, Vec<(&Visit, usize)>> = BTreeMap::new();
+    let mut by_service: SortedMap<usize, Vec<(&Visit, usize)>> = SortedMap::new();
     for (visit, target) in entries.iter().zip(targets) {
         by_service.entry(target.service).or_default().push((visit, target.operation));
     }
     let mut loads = Vec::new();
     for (service, requests) in by_service {
-        let mut mix = BTreeMap::new();
+        let mut mix = SortedMap::new();
         for (_, operation) in &requests {
             *mix.entry(*operation).or_default() += 1;
         }

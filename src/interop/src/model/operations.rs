@@ -3,7 +3,7 @@
 //! A request of HTTP is named by its method and its route. Without a route, the span's name counts,
 //! unless it says nothing of the request: then the path of the URL does.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::requests::{Origin, Request, Requests};
 use crate::label::{grpc_path, has_package, operation_name, without_data};
@@ -26,11 +26,11 @@ struct Label {
 
 /// The operation of each request, without the data that span names may hold.
 pub(super) fn name_all(requests: &Requests, names: &mut Spans) -> Vec<Symbol> {
-    let mut counts: BTreeMap<Label, usize> = BTreeMap::new();
+    let mut counts: SortedMap<Label, usize> = SortedMap::new();
     for request in &requests.list {
         *counts.entry(label(request, requests, names)).or_default() += 1;
     }
-    let mut operations = BTreeMap::new();
+    let mut operations = SortedMap::new();
     for labels in Vec::from_iter(counts).chunk_by(|last, next| last.0.service == next.0.service) {
         for ((label, _), name) in labels.iter().zip(of_service(labels, names)) {
             operations.insert(*label, names.intern(&name));
@@ -94,8 +94,8 @@ fn of_service(labels: &[(Label, usize)], names: &Spans) -> Vec<String> {
     // A URL is no template, however often it occurs.
     let urls: Vec<_> = labels.iter().map(|(label, _)| (names.name(label.path), 0)).collect();
     let urls = without_data(&urls);
-    let mut methods: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
-    let mut paths: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
+    let mut methods: SortedMap<String, SortedSet<&str>> = SortedMap::new();
+    let mut paths: SortedMap<String, SortedSet<&str>> = SortedMap::new();
     for (((label, _), name), url) in labels.iter().zip(&operations).zip(&urls) {
         methods.entry(name.clone()).or_default().extend(label.method);
         paths.entry(name.clone()).or_default().insert(url);

@@ -1,12 +1,12 @@
 //! Orders services so that callers stand before their callees.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 /// The services that can be reached from `starts`, in reverse postorder of a depth-first search.
 /// Only a call that closes a cycle leads backwards in it.
-pub(crate) fn callers_first<T: Copy + Ord>(starts: &[T], calls: &BTreeMap<T, Vec<T>>) -> Vec<T> {
+pub(crate) fn callers_first<T: Copy + Ord>(starts: &[T], calls: &SortedMap<T, Vec<T>>) -> Vec<T> {
     let mut order = Vec::new();
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     for &start in starts {
         if !seen.insert(start) {
             continue;

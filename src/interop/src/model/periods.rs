@@ -9,10 +9,10 @@
 //! twice that of the lightest, and its error rate at most one point higher. The assumed `peak` ends
 //! at the highest traced load. Loads that follow each other without a pause are averaged.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use hms_machine::format;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::times::{Estimate, Figures, quantile};
 use super::visits::{Visit, Visits};
@@ -44,7 +44,7 @@ pub(crate) struct Periods {
     /// The lightest and the highest load as multiples of the modelled one, if there are several.
     pub(crate) loads: Option<RangeInclusive<f64>>,
     /// For each service, the most by which its mean own time exceeds that at the lightest load; ns.
-    pub(crate) growth: BTreeMap<String, f64>,
+    pub(crate) growth: SortedMap<String, f64>,
 }
 
 /// The periods of one load.
@@ -169,7 +169,7 @@ impl Level {
 
     /// The service that gets most requests from outside.
     fn main_entry(&self, visits: &Visits) -> Option<Symbol> {
-        let mut counts: BTreeMap<Symbol, usize> = BTreeMap::new();
+        let mut counts: SortedMap<Symbol, usize> = SortedMap::new();
         for visit in self.members_of(&visits.list[..visits.entries]) {
             *counts.entry(visit.service).or_default() += 1;
         }
@@ -177,8 +177,8 @@ impl Level {
     }
 
     /// For each service with enough requests, its mean own time.
-    fn own_times(&self, visits: &Visits) -> BTreeMap<Symbol, Estimate> {
-        let mut times: BTreeMap<Symbol, Vec<f64>> = BTreeMap::new();
+    fn own_times(&self, visits: &Visits) -> SortedMap<Symbol, Estimate> {
+        let mut times: SortedMap<Symbol, Vec<f64>> = SortedMap::new();
         for visit in self.members_of(&visits.list) {
             times.entry(visit.service).or_default().push(own_time(visit, visits) as f64);
         }
@@ -202,9 +202,9 @@ fn own_time(visit: &Visit, visits: &Visits) -> u64 {
     own
 }
 
-fn growth(light: &Level, heavy: &Level, visits: &Visits, names: &Spans) -> BTreeMap<String, f64> {
+fn growth(light: &Level, heavy: &Level, visits: &Visits, names: &Spans) -> SortedMap<String, f64> {
     let before = light.own_times(visits);
-    let mut growth = BTreeMap::new();
+    let mut growth = SortedMap::new();
     for (service, under_heavy) in heavy.own_times(visits) {
         let Some(&under_light) = before.get(&service) else { continue };
         // Warm caches and cores make a busy service faster, which can hide as much queueing.
@@ -222,7 +222,7 @@ fn retain(visits: &mut Visits, is_kept: &[bool]) -> Vec<Symbol> {
     }
     let mut marks = is_kept.iter();
     visits.list.retain(|_| marks.next() == Some(&true));
-    let mut visited = BTreeSet::new();
+    let mut visited = SortedSet::new();
     for visit in &mut visits.list {
         visit.caller = visit.caller.map(|caller| kept_before[caller as usize]);
         visit.calls = kept_before[visit.calls().start]..kept_before[visit.calls().end];

@@ -1,9 +1,8 @@
 //! What a measurement says about itself.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::format;
 use hms_machine::protocol::{method_and_path, operation_of};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::requests::Requests;
 use super::visits::Visits;
@@ -112,7 +111,7 @@ fn columns(spans: &Spans) -> impl Iterator<Item = Note> {
 
 /// The services that had more pods than replicas.
 pub(super) fn replaced_pods(model: &Model, visits: &Visits) -> Option<Note> {
-    let mut pods: BTreeMap<Symbol, BTreeSet<u16>> = BTreeMap::new();
+    let mut pods: SortedMap<Symbol, SortedSet<u16>> = SortedMap::new();
     for visit in visits.list.iter().filter(|visit| visit.instance.replica > 0) {
         pods.entry(visit.service).or_default().insert(visit.instance.replica);
     }
@@ -177,7 +176,7 @@ pub(super) fn findings(model: &Model) -> Vec<Note> {
 
 /// The operations whose `path` is not the route in their name.
 fn corrected_routes(model: &Model) -> Option<Note> {
-    let mut corrected = BTreeSet::new();
+    let mut corrected = SortedSet::new();
     for service in &model.services {
         for kind in &service.operations {
             if let Some((named, path)) = method_and_path(&kind.name).1.zip(kind.path.as_ref())

@@ -4,9 +4,9 @@
 //! requests would take none, and a quarter several. So each route is a kind, however rare it is.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 
 use super::Target;
 use super::kinds::{Kind, Sorted};
@@ -42,7 +42,7 @@ pub(super) fn split(mut open: Vec<Kind>, sorted: &Sorted) -> Vec<Kind> {
 /// frequent first.
 fn find(kind: &Kind, mut least: f64, sorted: &Sorted) -> Vec<Target> {
     let requests = kind.complete.len();
-    let mut callers: BTreeMap<Target, Vec<usize>> = BTreeMap::new();
+    let mut callers: SortedMap<Target, Vec<usize>> = SortedMap::new();
     for (member, request) in kind.complete.iter().enumerate() {
         for call in sorted.visits[*request].calls() {
             let members = callers.entry(sorted.targets[call]).or_default();
@@ -81,13 +81,13 @@ fn find(kind: &Kind, mut least: f64, sorted: &Sorted) -> Vec<Target> {
 
 /// A kind for each route, and one for the requests that take none.
 fn by_route(kind: &Kind, routes: &[Target], sorted: &Sorted) -> Vec<Kind> {
-    let positions: BTreeMap<Target, usize> = routes.iter().copied().zip(0..).collect();
+    let positions: SortedMap<Target, usize> = routes.iter().copied().zip(0..).collect();
     let route_of = |request: usize| {
         sorted.visits[request]
             .calls()
             .find_map(|call| positions.get(&sorted.targets[call]).copied())
     };
-    let mut parts: BTreeMap<usize, Kind> = BTreeMap::new();
+    let mut parts: SortedMap<usize, Kind> = SortedMap::new();
     for &request in &kind.complete {
         parts.entry(route_of(request).unwrap_or(routes.len())).or_default().complete.push(request);
     }

@@ -1,7 +1,8 @@
 //! Fits one service to its visits: its operations, their times, its bursts and its throttling.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+
+use hms_machine::sorted::SortedMap;
 
 use super::bursts::{self, Observation};
 use super::evidence::{self, Evidence};
@@ -138,7 +139,7 @@ fn by_operation(
     evidence: &[Evidence],
     names: &Spans,
 ) -> Vec<(String, Vec<usize>)> {
-    let mut by_name: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    let mut by_name: SortedMap<&str, Vec<usize>> = SortedMap::new();
     for (request, visit) in sorted.visits[..sorted.requests].iter().enumerate() {
         by_name.entry(names.name(visit.operation)).or_default().push(request);
     }

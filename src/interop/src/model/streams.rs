@@ -3,7 +3,7 @@
 //! Nobody waits for their end, so their length is no latency. Few spans say that they are streams,
 //! and so their length decides.
 
-use std::collections::BTreeMap;
+use hms_machine::sorted::SortedMap;
 
 use super::requests::{Origin, Request, Requests};
 use super::times::quantile;
@@ -35,7 +35,7 @@ pub(super) fn find(
         return vec![false; targets.len()];
     }
     // The long requests of each operation, less the short ones.
-    let mut leads: BTreeMap<_, i64> = BTreeMap::new();
+    let mut leads: SortedMap<_, i64> = SortedMap::new();
     for (request, target) in requests.list.iter().zip(targets) {
         let span = requests.span(request);
         let name = names.name(target.map_or(span.name, |(_, operation)| operation));

@@ -14,8 +14,9 @@
 //! and requests that otherwise take less than 25 ms. All operations of the service get the same
 //! `work`.
 
-use std::collections::BTreeMap;
 use std::f64::consts::TAU;
+
+use hms_machine::sorted::SortedMap;
 
 /// The period of a CPU limit in ns: the default of Linux, which Kubernetes keeps.
 pub(crate) const QUOTA_PERIOD: f64 = 100e6;
@@ -75,7 +76,7 @@ impl Work {
 
     /// Joins slices in classes that double in width, which keeps the mean and the tail.
     fn from_slices(chances: &[f64]) -> Work {
-        let mut classes: BTreeMap<u32, (f64, f64)> = BTreeMap::new();
+        let mut classes: SortedMap<u32, (f64, f64)> = SortedMap::new();
         for (slices, chance) in chances.iter().enumerate() {
             let (sum, total) = classes.entry(usize::BITS - slices.leading_zeros()).or_default();
             // Work is rounded to slices, so a quota counts as full half a slice early.
@@ -100,7 +101,7 @@ pub(super) fn fit(observations: &[Observation]) -> Option<(Work, Vec<bool>)> {
     }
     let mut held = Vec::new();
     let mut periods = 0.0;
-    let mut busy_periods: BTreeMap<Vec<usize>, f64> = BTreeMap::new();
+    let mut busy_periods: SortedMap<Vec<usize>, f64> = SortedMap::new();
     for recording in recordings() {
         let room = FITTED_MAX.saturating_sub(held.len());
         let passages = passages(recording);
@@ -174,7 +175,7 @@ fn passages(recording: &[Observation]) -> Vec<(i64, i64)> {
 
 /// A busy period begins with a request that finds a whole quota. It is noted as the number of
 /// periods by which each of its requests ends later than it could have begun.
-fn count_busy_periods(passages: &[(i64, i64)], counts: &mut BTreeMap<Vec<usize>, f64>) {
+fn count_busy_periods(passages: &[(i64, i64)], counts: &mut SortedMap<Vec<usize>, f64>) {
     // Where requests overtake each other, the queue is the same as if they did not.
     let (mut arrivals, mut ends): (Vec<i64>, Vec<i64>) = passages.iter().copied().unzip();
     arrivals.sort_unstable();
@@ -194,7 +195,7 @@ fn count_busy_periods(passages: &[(i64, i64)], counts: &mut BTreeMap<Vec<usize>,
 }
 
 /// The chance of each number of slices of work, with so many requests in a period.
-fn most_likely_work(busy_periods: &BTreeMap<Vec<usize>, f64>, per_period: f64) -> Vec<f64> {
+fn most_likely_work(busy_periods: &SortedMap<Vec<usize>, f64>, per_period: f64) -> Vec<f64> {
     let longest = busy_periods.keys().flatten().copied().max().unwrap_or(0);
     // It begins with a geometric distribution that uses half of the quota, and a thin long tail.
     let mean = SLICES as f64 / 2.0 / per_period.max(1.0);

@@ -4,8 +4,9 @@
 //! span get a callee, and a call that closes a cycle becomes a part of its caller.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::evidence::{self, Access, Evidence};
 use super::order::callers_first;
@@ -67,20 +68,20 @@ pub(super) struct Visits {
 /// What was left out or repaired.
 #[derive(Debug, Default)]
 pub(super) struct Counts {
-    pub(super) health_checks: BTreeMap<Target, usize>,
+    pub(super) health_checks: SortedMap<Target, usize>,
     /// Polls, and messages whose producer is not traced.
-    pub(super) background: BTreeMap<Target, usize>,
+    pub(super) background: SortedMap<Target, usize>,
     pub(super) orphans_as_load: usize,
     pub(super) orphans_left_out: usize,
     pub(super) unnamed_callees: usize,
     pub(super) skewed: usize,
     pub(super) retried: usize,
     /// Streams, by service and operation.
-    pub(super) streams: BTreeMap<Target, usize>,
+    pub(super) streams: SortedMap<Target, usize>,
     /// Callers, and their callees that only an address tells from others.
-    pub(super) numbered: BTreeSet<(Symbol, Symbol)>,
+    pub(super) numbered: SortedSet<(Symbol, Symbol)>,
     /// Calls that close a cycle, by caller and callee.
-    pub(super) cycles: BTreeMap<(Symbol, Symbol), usize>,
+    pub(super) cycles: SortedMap<(Symbol, Symbol), usize>,
 }
 
 impl Visits {
@@ -156,8 +157,8 @@ fn find_targets(
     let operations = operations::name_all(requests, names);
     let mut targets = vec![None; requests.list.len()];
     // Where client spans with these names lead if their server span is there; `None` if it varies.
-    let mut usual: BTreeMap<(Symbol, Symbol, Symbol), Option<Target>> = BTreeMap::new();
-    let mut traced = BTreeSet::new();
+    let mut usual: SortedMap<(Symbol, Symbol, Symbol), Option<Target>> = SortedMap::new();
+    let mut traced = SortedSet::new();
     for ((request, target), operation) in requests.list.iter().zip(&mut targets).zip(&operations) {
         if request.origin == Origin::Leaf {
             continue;
@@ -177,7 +178,7 @@ fn find_targets(
     }
     let traced = Names::new(traced.iter().map(|service| names.name(*service)));
     let numbered = identity::number_callees(requests, names);
-    let mut peers: BTreeMap<Symbol, Option<Symbol>> = BTreeMap::new();
+    let mut peers: SortedMap<Symbol, Option<Symbol>> = SortedMap::new();
     for ((request, target), operation) in requests.list.iter().zip(&mut targets).zip(&operations) {
         let span = requests.span(request);
         if request.origin != Origin::Leaf {
@@ -205,7 +206,7 @@ fn find_targets(
 /// The requests that are load, by position.
 fn find_entries(requests: &Requests, targets: &[Option<Target>], counts: &mut Counts) -> Vec<u32> {
     // All requests of each service, and the orphans among them.
-    let mut totals: BTreeMap<Symbol, (f64, f64)> = BTreeMap::new();
+    let mut totals: SortedMap<Symbol, (f64, f64)> = SortedMap::new();
     for request in requests.list.iter().filter(|request| request.origin != Origin::Leaf) {
         let (all, orphans) = totals.entry(requests.span(request).service).or_default();
         *all += 1.0;
@@ -269,7 +270,7 @@ fn remove_background(
     }
 }
 
-fn count(counts: &mut BTreeMap<Target, usize>, target: Option<Target>) {
+fn count(counts: &mut SortedMap<Target, usize>, target: Option<Target>) {
     if let Some(target) = target {
         *counts.entry(target).or_default() += 1;
     }
@@ -277,16 +278,16 @@ fn count(counts: &mut BTreeMap<Target, usize>, target: Option<Target>) {
 
 fn order_services(requests: &Requests, targets: &[Option<Target>], entries: &[u32]) -> Vec<Symbol> {
     let service = |position: u32| targets[position as usize].map(|(service, _)| service);
-    let mut starts: BTreeMap<Symbol, usize> = BTreeMap::new();
+    let mut starts: SortedMap<Symbol, usize> = SortedMap::new();
     for entry in entries.iter().filter_map(|entry| service(*entry)) {
         *starts.entry(entry).or_default() += 1;
     }
     let starts = busiest_first(starts);
     // A call that leads backwards in `rank` hands its own calls to its caller.
-    let order_after = |rank: &BTreeMap<Symbol, usize>| {
+    let order_after = |rank: &SortedMap<Symbol, usize>| {
         let mut owners: Vec<Symbol> =
             requests.list.iter().map(|request| requests.span(request).service).collect();
-        let mut call_counts: BTreeMap<Symbol, BTreeMap<Symbol, usize>> = BTreeMap::new();
+        let mut call_counts: SortedMap<Symbol, SortedMap<Symbol, usize>> = SortedMap::new();
         for (position, request) in requests.list.iter().enumerate() {
             let owner = owners[position];
             for call in request.calls.clone() {
@@ -302,11 +303,11 @@ fn order_services(requests: &Requests, targets: &[Option<Target>], entries: &[u3
         callers_first(&starts, &callees)
     };
     // The first order finds the cycles, and the second makes room for the calls that they hand on.
-    order_after(&order_after(&BTreeMap::new()).into_iter().zip(0..).collect())
+    order_after(&order_after(&SortedMap::new()).into_iter().zip(0..).collect())
 }
 
 /// A search that follows the busiest calls first cuts a cycle at a rare one.
-fn busiest_first(counts: BTreeMap<Symbol, usize>) -> Vec<Symbol> {
+fn busiest_first(counts: SortedMap<Symbol, usize>) -> Vec<Symbol> {
     let mut list: Vec<_> = counts.into_iter().collect();
     list.sort_by_key(|(_, count)| Reverse(*count));
     list.into_iter().map(|(service, _)| service).collect()
@@ -318,7 +319,7 @@ struct Builder<'a> {
     targets: Vec<Option<Target>>,
     /// Whether each request is a stream.
     streams: Vec<bool>,
-    rank: BTreeMap<Symbol, usize>,
+    rank: SortedMap<Symbol, usize>,
     evidence: Vec<Evidence>,
     /// For each request, a position in `evidence`.
     evidence_of: Vec<u32>,
@@ -402,7 +403,7 @@ impl Builder<'_> {
 /// Keys are mostly masked, so they are not compared. One lookup can explain several values: Django
 /// stores a page and its headers after one miss.
 fn mark_cache_fills(calls: &mut [(u32, Visit)], evidence: &[Evidence]) {
-    let mut first_lookups = BTreeMap::new();
+    let mut first_lookups = SortedMap::new();
     for (_, call) in calls.iter().filter(|(_, call)| call.access(evidence) == Access::Lookup) {
         first_lookups.entry(call.service).or_insert(call.offset);
     }
@@ -436,9 +437,9 @@ fn forgive_retried(caller: &Visit, calls: &mut [(u32, Visit)]) -> usize {
     forgiven
 }
 
-fn roles(requests: &Requests, visits: &[Visit], sources: &[u32]) -> BTreeMap<Symbol, Role> {
+fn roles(requests: &Requests, visits: &[Visit], sources: &[u32]) -> SortedMap<Symbol, Role> {
     // Whether a service has spans, receives requests, and begins traces with client spans.
-    let mut signs: BTreeMap<Symbol, (bool, bool, bool)> = BTreeMap::new();
+    let mut signs: SortedMap<Symbol, (bool, bool, bool)> = SortedMap::new();
     for (visit, source) in visits.iter().zip(sources) {
         let request = &requests.list[*source as usize];
         let (is_traced, serves, is_client) = signs.entry(visit.service).or_default();

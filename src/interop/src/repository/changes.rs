@@ -1,6 +1,6 @@
 //! How manifests differ, object by object, as operations of JSON Patch (RFC 6902).
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::objects::{kind, name, namespace, objects};
 use crate::document::{Data, Document, Node};
@@ -53,7 +53,7 @@ impl Operation {
 pub(super) fn between(before: &Source, after: &str) -> Result<Vec<Change>, BadInput> {
     let after = Document::parse(&Source { name: before.name.clone(), text: after.to_owned() })?;
     let before = Document::parse(before)?;
-    let mut known: BTreeMap<_, Vec<Node<'_>>> = BTreeMap::new();
+    let mut known: SortedMap<_, Vec<Node<'_>>> = SortedMap::new();
     for object in objects(&before) {
         known.entry((kind(object), name(object))).or_default().push(object);
     }
@@ -115,8 +115,8 @@ fn compare(old: Node<'_>, new: Node<'_>, path: &[String], operations: &mut Vec<O
 ///
 /// # Errors
 /// If a text is no YAML.
-pub fn steps(before: &Source, after: &str) -> Result<BTreeSet<String>, BadInput> {
-    let mut steps = BTreeSet::new();
+pub fn steps(before: &Source, after: &str) -> Result<SortedSet<String>, BadInput> {
+    let mut steps = SortedSet::new();
     for Change { kind, name, new, operations, .. } in between(before, after)? {
         steps.extend(new.map(|_| format!("{kind} {name}")));
         for Operation { path, action } in operations {

@@ -1,6 +1,6 @@
 //! The files of a Helm chart, and the output of `helm template`.
 
-use std::collections::BTreeMap;
+use hms_machine::sorted::SortedMap;
 
 use crate::document::{Data, Document, Node};
 use crate::error::BadInput;
@@ -56,7 +56,7 @@ pub fn overrides(values: &Source, defaults: &Source) -> bool {
 
 /// What each template of the chart in `folder` has rendered.
 pub fn by_template(folder: &str, release: &str, output: &str) -> Vec<Source> {
-    let mut texts: BTreeMap<&str, String> = BTreeMap::new();
+    let mut texts: SortedMap<&str, String> = SortedMap::new();
     let output = format!("\n{output}");
     for piece in output.split("\n---\n# Source: ").skip(1) {
         let (path, text) = piece.split_once('\n').unwrap_or((piece, ""));

@@ -1,6 +1,6 @@
 //! Which namespaces are one system, and how the others are kept from the readers.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::objects::{is_workload, kind, name, namespace, objects};
 use super::outline::{Members, Outline};
@@ -16,9 +16,9 @@ pub const DEFAULT: &str = "default";
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Group {
     /// Their names.
-    pub namespaces: BTreeSet<String>,
+    pub namespaces: SortedSet<String>,
     /// Their workloads.
-    pub workloads: BTreeSet<String>,
+    pub workloads: SortedSet<String>,
 }
 
 impl Group {
@@ -40,7 +40,7 @@ fn is_shared(namespace: &str) -> bool {
 
 /// The separate systems in these files. No group has one workload twice.
 pub fn groups<'a>(outlines: impl IntoIterator<Item = &'a Outline>) -> Vec<Group> {
-    let mut all: BTreeMap<&str, Members> = BTreeMap::new();
+    let mut all: SortedMap<&str, Members> = SortedMap::new();
     for (name, members) in outlines.into_iter().flat_map(|outline| &outline.members) {
         let joined = all.entry(if name.is_empty() { DEFAULT } else { name }).or_default();
         joined.workloads.extend(members.workloads.iter().cloned());
@@ -81,8 +81,8 @@ pub fn groups<'a>(outlines: impl IntoIterator<Item = &'a Outline>) -> Vec<Group>
 
 /// Marks the objects outside the `chosen` namespaces, so that readers pass over them, and returns
 /// all namespaces of the file. Lines keep their numbers, and [`restore`] gives the text back.
-pub fn choose(source: &mut Source, chosen: &[String]) -> BTreeSet<String> {
-    let mut seen = BTreeSet::new();
+pub fn choose(source: &mut Source, chosen: &[String]) -> SortedSet<String> {
+    let mut seen = SortedSet::new();
     if settings::system_of(source) != Some(System::Kubernetes) {
         return seen;
     }

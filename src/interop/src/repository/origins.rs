@@ -3,7 +3,7 @@
 //! Renderers keep no record of that, so a field is matched by its keys and its value. Without a
 //! match, its place is the template or the kustomization, without a line.
 
-use std::collections::BTreeMap;
+use hms_machine::sorted::SortedMap;
 
 use super::objects::{Leaf, kind, leaves, name, objects};
 use super::values::{Effective, Values};
@@ -13,7 +13,7 @@ use crate::source::{Place, STANDARD_INPUT, Source, rendered_from};
 
 /// The origin of each rendered line.
 #[derive(Clone, Debug, Default)]
-pub struct Origins(BTreeMap<Place, Place>);
+pub struct Origins(SortedMap<Place, Place>);
 
 impl FromIterator<(Place, Place)> for Origins {
     fn from_iter<T: IntoIterator<Item = (Place, Place)>>(pairs: T) -> Origins {
@@ -43,7 +43,7 @@ impl Origins {
     /// Adds the output of a template, which got these layers of values.
     pub fn add_template(&mut self, rendered: &Source, template: &Source, layers: &[Values]) {
         let Ok(document) = Document::parse(rendered) else { return };
-        let mut literal: BTreeMap<&str, Option<usize>> = BTreeMap::new();
+        let mut literal: SortedMap<&str, Option<usize>> = SortedMap::new();
         for (text, line) in template.text.lines().zip(1..) {
             literal
                 .entry(text.trim())

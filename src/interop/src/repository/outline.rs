@@ -1,7 +1,7 @@
 //! What files define and what they refer to. That tells whether two of them are parts of one
 //! system, or two versions of it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::objects::{has_pods, is_workload, kind, name, namespace, objects, scalars_below};
 use crate::document::{Data, Document, Node, mentions_key};
@@ -47,10 +47,10 @@ const REFERENCES: [&str; 17] = [
 /// The objects of one namespace.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Members {
-    pub(super) workloads: BTreeSet<String>,
-    pub(super) services: BTreeSet<String>,
+    pub(super) workloads: SortedSet<String>,
+    pub(super) services: SortedSet<String>,
     /// The words in their values that may be host names.
-    pub(super) hosts: BTreeSet<String>,
+    pub(super) hosts: SortedSet<String>,
 }
 
 /// The outline of a file, or of all that an overlay or a chart renders.
@@ -60,25 +60,25 @@ pub struct Outline {
     pub system: Option<System>,
     /// What a system can have only once, such as `Deployment cart`; with its content, if equal
     /// copies do no harm.
-    pub claims: BTreeMap<String, Option<Data>>,
+    pub claims: SortedMap<String, Option<Data>>,
     /// Its workloads, or the backends of a proxy.
-    pub services: BTreeSet<String>,
+    pub services: SortedSet<String>,
     /// Those of its workloads that are part of Flux or Argo CD.
-    pub deployers: BTreeSet<String>,
+    pub deployers: SortedSet<String>,
     /// The names by which other files can refer to it.
-    pub names: BTreeSet<String>,
+    pub names: SortedSet<String>,
     /// The words by which it may refer to other files.
-    pub references: BTreeSet<String>,
+    pub references: SortedSet<String>,
     /// The images of its workloads, without registry and tag.
-    pub images: BTreeSet<String>,
+    pub images: SortedSet<String>,
     /// Whether it has routes or traffic policies.
     pub has_routes: bool,
     /// Whether it is the main file of a proxy, which no other includes.
     pub is_main: bool,
     /// The systems whose files it has in ConfigMaps.
-    pub embedded: BTreeSet<System>,
+    pub embedded: SortedSet<System>,
     /// By namespace; the empty name has the objects that state none.
-    pub(super) members: BTreeMap<String, Members>,
+    pub(super) members: SortedMap<String, Members>,
 }
 
 impl Outline {

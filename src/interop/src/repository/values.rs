@@ -1,8 +1,7 @@
 //! The values of a Helm release, and which of them fills a field.
 
-use std::collections::BTreeMap;
-
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 
 use super::changes::{self, Action, yaml};
 use super::objects::{Leaf, kind, leaves, name, objects};
@@ -66,14 +65,14 @@ impl Values {
 }
 
 /// The values that count, by their text.
-pub(super) struct Effective<'a>(BTreeMap<&'a str, Vec<&'a Leaf>>);
+pub(super) struct Effective<'a>(SortedMap<&'a str, Vec<&'a Leaf>>);
 
 impl<'a> Effective<'a> {
     /// Later layers win.
     pub(super) fn of(layers: &'a [Values]) -> Effective<'a> {
         let all = layers.iter().flat_map(|layer| &layer.leaves);
-        let mut by_text: BTreeMap<&str, Vec<&Leaf>> = BTreeMap::new();
-        for leaf in BTreeMap::from_iter(all.map(|leaf| (&leaf.path, leaf))).into_values() {
+        let mut by_text: SortedMap<&str, Vec<&Leaf>> = SortedMap::new();
+        for leaf in SortedMap::from_iter(all.map(|leaf| (&leaf.path, leaf))).into_values() {
             by_text.entry(&leaf.text).or_default().push(leaf);
         }
         Effective(by_text)

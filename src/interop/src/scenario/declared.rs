@@ -1,8 +1,7 @@
 //! A system without traces: the services and calls of its settings, with assumed times.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::protocol::Protocol;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::text::lognormal;
 use super::{Notes, method};
@@ -25,21 +24,22 @@ const CALLS_MAX: f64 = 50.0;
 const ONLY_SERVICE: &str = "backend";
 
 /// The callees of each service, by their positions.
-type Calls = BTreeMap<usize, Vec<usize>>;
+type Calls = SortedMap<usize, Vec<usize>>;
 
 pub(super) fn model(settings: &SystemSettings, notes: &mut Notes) -> Model {
     let mut declared = all_services(settings, notes);
     add_unnamed_callee(&mut declared, settings, notes);
     let names = super::join::declared_names(&declared);
-    let index_of: BTreeMap<&str, usize> =
+    let index_of: SortedMap<&str, usize> =
         declared.iter().map(|service| service.name.as_str()).zip(0..).collect();
     let find = |name: &str| index_of.get(names.find(name)?).copied();
     let mut calls = Calls::new();
     for (caller, service) in declared.iter().enumerate() {
-        let callees: BTreeSet<usize> = service.calls.iter().filter_map(|name| find(name)).collect();
+        let callees: SortedSet<usize> =
+            service.calls.iter().filter_map(|name| find(name)).collect();
         calls.insert(caller, callees.into_iter().collect());
     }
-    let mut methods: BTreeMap<usize, BTreeSet<&str>> = BTreeMap::new();
+    let mut methods: SortedMap<usize, SortedSet<&str>> = SortedMap::new();
     for setting in &settings.settings {
         let Scope::Calls { from, to: Some(to), operation } = &setting.scope else { continue };
         let Some(callee) = find(to) else { continue };
@@ -64,7 +64,7 @@ pub(super) fn model(settings: &SystemSettings, notes: &mut Notes) -> Model {
         &uncalled,
     );
     assume_calls_to_stores(&declared, &entries, &mut calls, notes);
-    let reached = BTreeSet::from_iter(callers_first(&entries, &calls));
+    let reached = SortedSet::from_iter(callers_first(&entries, &calls));
     let idle = Vec::from_iter(
         (0..declared.len())
             .filter(|at| !reached.contains(at) && !is_load_generator(&declared, *at, &calls)),
@@ -76,7 +76,7 @@ pub(super) fn model(settings: &SystemSettings, notes: &mut Notes) -> Model {
         &idle_names,
     );
     let order = callers_first(&[&entries[..], &idle].concat(), &calls);
-    let position: BTreeMap<usize, usize> = order.iter().copied().zip(0..).collect();
+    let position: SortedMap<usize, usize> = order.iter().copied().zip(0..).collect();
     let mut services: Vec<Service> =
         order.iter().map(|index| service(&declared[*index].name, methods.get(index))).collect();
     // The calls that one request to each service causes, itself included.
@@ -119,7 +119,7 @@ pub(super) fn model(settings: &SystemSettings, notes: &mut Notes) -> Model {
 /// The declared services, and those that only a setting or a route names. Beside workloads, a
 /// route to anything else is one to another system.
 fn all_services(settings: &SystemSettings, notes: &mut Notes) -> Vec<DeclaredService> {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let mut services = settings.services.clone();
     services.retain(|service| !service.name.is_empty() && seen.insert(service.name.clone()));
     let mut names: Names = super::join::declared_names(&services);
@@ -131,7 +131,7 @@ fn all_services(settings: &SystemSettings, notes: &mut Notes) -> Vec<DeclaredSer
     });
     let has_workloads = services.iter().any(|service| service.pods.is_some());
     let called =
-        BTreeSet::from_iter(settings.settings.iter().filter_map(|setting| match &setting.scope {
+        SortedSet::from_iter(settings.settings.iter().filter_map(|setting| match &setting.scope {
             Scope::Calls { from: Some(from), to, .. } if from != Scope::CLIENTS => to.as_ref(),
             _ => None,
         }));
@@ -163,8 +163,8 @@ fn add_unnamed_callee(
     notes: &mut Notes,
 ) {
     let names = super::join::declared_names(services);
-    let mut callers = BTreeSet::new();
-    let mut with_callee = BTreeSet::new();
+    let mut callers = SortedSet::new();
+    let mut with_callee = SortedSet::new();
     for setting in &settings.settings {
         if let Scope::Calls { from: Some(from), to, .. } = &setting.scope {
             let group = if to.is_some() { &mut with_callee } else { &mut callers };
@@ -225,7 +225,7 @@ fn entries(services: &[DeclaredService], calls: &Calls) -> Vec<usize> {
     let suits = |at: usize| services[at].pods.is_none() || Some(rank(&services[at])) == best;
     let mut entries =
         Vec::from_iter((0..services.len()).filter(|at| services[*at].is_entry && suits(*at)));
-    let mut reached = BTreeSet::from_iter(callers_first(&entries, calls));
+    let mut reached = SortedSet::from_iter(callers_first(&entries, calls));
     let all = Vec::from_iter((0..services.len()).rev());
     for service in callers_first(&all, calls) {
         if reached.contains(&service) {
@@ -252,7 +252,7 @@ fn assume_calls_to_stores(
             && services[*at].pods.as_ref().is_some_and(|pods| pods.has_hidden_addresses)
     };
     let [caller] = Vec::from_iter(reached.iter().copied().filter(may_call))[..] else { return };
-    let called = BTreeSet::from_iter(calls.values().flatten().chain(entries).copied());
+    let called = SortedSet::from_iter(calls.values().flatten().chain(entries).copied());
     let stores = Vec::from_iter(
         (0..services.len()).filter(|at| is_store(&services[*at]) && !called.contains(at)),
     );
@@ -268,7 +268,7 @@ fn assume_calls_to_stores(
     calls.entry(caller).or_default().extend(stores);
 }
 
-fn service(name: &str, methods: Option<&BTreeSet<&str>>) -> Service {
+fn service(name: &str, methods: Option<&SortedSet<&str>>) -> Service {
     let operation = |name: &str| Operation {
         name: name.to_owned(),
         requests: 0,
@@ -289,7 +289,7 @@ fn service(name: &str, methods: Option<&BTreeSet<&str>>) -> Service {
     Service {
         name: name.to_owned(),
         role: Role::Server,
-        ports: BTreeSet::new(),
+        ports: SortedSet::new(),
         backend: None,
         protocol: None,
         error_status: None,

@@ -3,7 +3,7 @@
 //! The built-in stacks `haproxy` and `nginx` stand in front of every service. A real proxy sees
 //! only the calls to its backends, so the baseline takes its defaults back for all others.
 
-use std::collections::BTreeSet;
+use hms_machine::sorted::SortedSet;
 
 use super::Notes;
 use super::join::Joined;
@@ -26,7 +26,7 @@ pub(super) fn callees<'m>(
 
     let operations = model.services.iter().flat_map(|service| &service.operations);
     let calls = operations.flat_map(|operation| &operation.calls);
-    let mut called: BTreeSet<usize> = calls.map(|call| call.target.service).collect();
+    let mut called: SortedSet<usize> = calls.map(|call| call.target.service).collect();
     called.extend(model.loads.iter().map(|load| load.service));
 
     let names: Vec<&str> =

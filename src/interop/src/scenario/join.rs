@@ -1,8 +1,7 @@
 //! Finds the services and calls of a model that settings mean.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::protocol::{Protocol, operation_of};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::{Notes, method};
 use crate::model::{Model, Role, Target};
@@ -16,15 +15,15 @@ pub(super) struct Joined<'a> {
     /// The declaration of each service of the model.
     pub(super) declared: Vec<Option<&'a DeclaredService>>,
     /// The positions of the services that are backends of a proxy.
-    pub(super) backends: BTreeSet<usize>,
+    pub(super) backends: SortedSet<usize>,
     /// The settings of each scope by their keys, in the order of the files. Scopes that match
     /// nothing in the model are left out.
-    pub(super) scopes: Vec<(Scope, BTreeMap<&'a str, &'a Setting>)>,
+    pub(super) scopes: Vec<(Scope, SortedMap<&'a str, &'a Setting>)>,
 }
 
 /// The index of declared services. A name wins over another service's alias.
 pub(super) fn declared_names(services: &[DeclaredService]) -> Names {
-    let own: BTreeSet<&str> = services.iter().map(|service| service.name.as_str()).collect();
+    let own: SortedSet<&str> = services.iter().map(|service| service.name.as_str()).collect();
     let mut names = Names::new(own.iter().copied());
     for service in services {
         for alias in service.aliases.iter().filter(|alias| !own.contains(alias.as_str())) {
@@ -76,10 +75,10 @@ impl<'a> Joined<'a> {
             "services that are not in the traces, with their settings",
             &untraced,
         );
-        let untraced: BTreeSet<&str> = untraced.into_iter().collect();
-        let mut resolved: BTreeMap<&Scope, Vec<Scope>> = BTreeMap::new();
-        let mut positions: BTreeMap<Scope, usize> = BTreeMap::new();
-        let mut unmatched: BTreeMap<&Scope, Vec<&Setting>> = BTreeMap::new();
+        let untraced: SortedSet<&str> = untraced.into_iter().collect();
+        let mut resolved: SortedMap<&Scope, Vec<Scope>> = SortedMap::new();
+        let mut positions: SortedMap<Scope, usize> = SortedMap::new();
+        let mut unmatched: SortedMap<&Scope, Vec<&Setting>> = SortedMap::new();
         for setting in &settings.settings {
             let scopes =
                 resolved.entry(&setting.scope).or_insert_with(|| index.resolve(&setting.scope));
@@ -88,7 +87,7 @@ impl<'a> Joined<'a> {
             }
             for scope in scopes {
                 let position = *positions.entry(scope.clone()).or_insert_with(|| {
-                    joined.scopes.push((scope.clone(), BTreeMap::new()));
+                    joined.scopes.push((scope.clone(), SortedMap::new()));
                     joined.scopes.len() - 1
                 });
                 let (_, by_key) = &mut joined.scopes[position];
@@ -132,24 +131,24 @@ struct Index<'m> {
     model: &'m Model,
     loads: &'m [String],
     /// The callers whose requests meet the routes of a gateway: loads, and a traced gateway.
-    clients: BTreeSet<&'m str>,
+    clients: SortedSet<&'m str>,
     /// The services that have other callers than these.
-    called_inside: BTreeSet<usize>,
+    called_inside: SortedSet<usize>,
     /// The position of a service by its name in the model, and by that of its declaration.
-    positions: BTreeMap<&'m str, usize>,
-    of_declared: BTreeMap<&'m str, usize>,
+    positions: SortedMap<&'m str, usize>,
+    of_declared: SortedMap<&'m str, usize>,
     traced_names: Names,
     declared_names: Names,
     /// What each service and each load calls, by its name.
-    calls: BTreeMap<&'m str, BTreeSet<Target>>,
-    called: BTreeSet<Target>,
+    calls: SortedMap<&'m str, SortedSet<Target>>,
+    called: SortedSet<Target>,
     /// Whether all settings are those of proxies, which stand between the users and the services.
     is_proxy: bool,
 }
 
 impl<'m> Index<'m> {
     fn new(model: &'m Model, loads: &'m [String], settings: &'m SystemSettings) -> Index<'m> {
-        let positions: BTreeMap<&str, usize> =
+        let positions: SortedMap<&str, usize> =
             model.services.iter().map(|service| service.name.as_str()).zip(0..).collect();
         let traced_names = Names::new(positions.keys().copied());
         let declared_names = declared_names(&settings.services);
@@ -162,7 +161,7 @@ impl<'m> Index<'m> {
                 .iter()
                 .all(|system| system.is_proxy() || *system == System::Kubernetes);
         let gateways = positions.keys().copied().filter(|name| is_ingress(name));
-        let clients: BTreeSet<&str> = loads.iter().map(String::as_str).chain(gateways).collect();
+        let clients: SortedSet<&str> = loads.iter().map(String::as_str).chain(gateways).collect();
         let inside = calls.iter().filter(|(caller, _)| !clients.contains(*caller));
         let called_inside =
             inside.flat_map(|(_, targets)| targets).map(|target| target.service).collect();
@@ -274,10 +273,10 @@ fn match_declared<'m>(
     settings: &'m SystemSettings,
     declared_names: &Names,
     traced_names: &Names,
-    positions: &BTreeMap<&str, usize>,
-) -> BTreeMap<&'m str, usize> {
-    let mut of_declared = BTreeMap::new();
-    let mut namesakes: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    positions: &SortedMap<&str, usize>,
+) -> SortedMap<&'m str, usize> {
+    let mut of_declared = SortedMap::new();
+    let mut namesakes: SortedMap<&str, SortedSet<&str>> = SortedMap::new();
     for service in settings.services.iter().filter(|service| service.name.contains(".svc")) {
         namesakes.entry(short(&service.name)).or_default().insert(&service.name);
     }
@@ -303,8 +302,8 @@ fn match_declared<'m>(
 fn targets_by_caller<'m>(
     model: &'m Model,
     loads: &'m [String],
-) -> BTreeMap<&'m str, BTreeSet<Target>> {
-    let mut calls: BTreeMap<&str, BTreeSet<Target>> = BTreeMap::new();
+) -> SortedMap<&'m str, SortedSet<Target>> {
+    let mut calls: SortedMap<&str, SortedSet<Target>> = SortedMap::new();
     for service in &model.services {
         let made = service.operations.iter().flat_map(|operation| &operation.calls);
         calls.insert(&service.name, made.map(|call| call.target).collect());

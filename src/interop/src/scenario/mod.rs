@@ -19,10 +19,9 @@ mod work;
 mod write;
 mod writes;
 
-use std::collections::BTreeSet;
-
 use hms_machine::Duration;
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedSet;
 use thiserror::Error;
 
 use self::join::Joined;
@@ -169,7 +168,7 @@ pub fn import(
 
 /// Names each load differently from every service, since an override's `from` can mean either.
 fn load_names(model: &Model) -> Vec<String> {
-    let services: BTreeSet<&str> =
+    let services: SortedSet<&str> =
         model.services.iter().map(|service| service.name.as_str()).collect();
     let name = |load: &Load| {
         let mut name = match model.loads.len() {

@@ -1,9 +1,8 @@
 //! Replaces assumed ranges by what metrics, traces at several loads, runtimes and sizes of pools show.
 
-use std::collections::BTreeSet;
-
 use hms_machine::format::counted;
 use hms_machine::protocol::Protocol;
+use hms_machine::sorted::SortedSet;
 
 use super::Notes;
 use super::plan::{CORES_MIN, Plan, ServicePlan};
@@ -208,7 +207,7 @@ fn set_worker_processes(plan: &mut Plan<'_>, model: &Model, notes: &mut Notes) {
 fn set_pools(plan: &mut Plan<'_>, model: &Model, pools: &[Pool], notes: &mut Notes) {
     let names = Names::new(model.services.iter().map(|service| service.name.as_str()));
     let latencies = mean_latencies(model);
-    let mut sized = BTreeSet::new();
+    let mut sized = SortedSet::new();
     for pool in pools {
         let mut text = format!("{} of {}", counted(pool.workers as usize, "worker"), pool.server);
         let service = pool.names.iter().find_map(|name| find_service(name, plan, model, &names));

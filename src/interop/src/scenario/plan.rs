@@ -3,10 +3,9 @@
 //! The constants are assumptions, chosen by hand. Those for workers and work give the ample end of
 //! each range (see `ranges.rs`), and `tests/cli/accuracy.rs` compares the result with real traces.
 
-use std::collections::BTreeMap;
-
 use hms_machine::Duration;
 use hms_machine::protocol::Wire;
+use hms_machine::sorted::SortedMap;
 use hms_scenario::model::Queue;
 
 use super::join::Joined;
@@ -68,7 +67,7 @@ pub(super) struct Plan<'a> {
     /// The factor on the rate of each load.
     pub(super) peaks: Vec<Range<f64>>,
     /// The operations that are writes only because they call one, with that write.
-    pub(super) called_writes: BTreeMap<Target, Target>,
+    pub(super) called_writes: SortedMap<Target, Target>,
     /// How long users wait, which is also the timeout of a call that has none.
     pub(super) patience: Duration,
     /// In s.

@@ -1,6 +1,6 @@
 //! Writes the baseline: the user's settings as a stack file.
 
-use std::collections::BTreeMap;
+use hms_machine::sorted::SortedMap;
 
 use super::join::Joined;
 use super::text::{self, Toml, quoted};
@@ -57,7 +57,12 @@ pub(super) fn write(
     out.0
 }
 
-fn write_scope(out: &mut Toml, scope: &Scope, settings: &BTreeMap<&str, &Setting>, has_pool: bool) {
+fn write_scope(
+    out: &mut Toml,
+    scope: &Scope,
+    settings: &SortedMap<&str, &Setting>,
+    has_pool: bool,
+) {
     let selectors = match scope {
         Scope::Stack => Vec::new(),
         Scope::Service(name) => vec![("service", Some(name))],

@@ -3,9 +3,8 @@
 //! The files are imported for the scenario's services and calls, and what that import marks as
 //! `read` is kept. So whatever the import learns to read arrives here too.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::protocol::METHODS;
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_scenario::model::{self as stated, Scenario};
 
 use super::join::{Joined, declared_names};
@@ -22,7 +21,7 @@ use crate::settings::{self, Coverage, Object, Pods, Scope};
 use crate::source::{Place, Source};
 
 /// Keys with their values as TOML, by the name of a service or load.
-pub type Values = BTreeMap<String, BTreeMap<String, String>>;
+pub type Values = SortedMap<String, SortedMap<String, String>>;
 
 /// The settings of some files, in the names of a scenario.
 #[derive(Clone, Debug)]
@@ -42,7 +41,7 @@ pub struct Stated {
     /// All that the files contain. The subjects have the scenario's names where it has them.
     pub objects: Vec<Object>,
     /// What manifests show of the pods of each service.
-    pub pods: BTreeMap<String, Pods>,
+    pub pods: SortedMap<String, Pods>,
     /// The Services whose selector matches no workload.
     pub empty_hosts: Vec<String>,
     /// The services that the files declare and the scenario lacks.
@@ -78,7 +77,7 @@ pub fn read(scenario: &Scenario, sources: &[Source]) -> Result<Stated, BadInput>
     let own = Names::new(services.iter().map(String::as_str));
     let declared = declared_names(&settings.services);
     let pairs = joined.declared.iter().zip(&services);
-    let known: BTreeMap<&str, &str> =
+    let known: SortedMap<&str, &str> =
         pairs.filter_map(|(declared, name)| Some((&*(*declared)?.name, &**name))).collect();
     let find = |name: &str| {
         declared.find(name).and_then(|in_files| known.get(in_files).copied()).or(own.find(name))
@@ -94,7 +93,7 @@ pub fn read(scenario: &Scenario, sources: &[Source]) -> Result<Stated, BadInput>
         places.extend(placed.map(|(key, place)| (scope.clone(), key.clone(), place)));
     }
     let named = settings.services.iter().map(|service| &service.name).chain(&settings.routed);
-    let (related, foreign): (BTreeSet<_>, BTreeSet<_>) =
+    let (related, foreign): (SortedSet<_>, SortedSet<_>) =
         named.partition(|name| find(name).is_some());
     let pods = joined
         .declared
@@ -137,7 +136,7 @@ fn read_values(written: &str, header: &str, names: &[String]) -> Values {
 /// The services, operations and calls of a scenario, without any times.
 fn outline(scenario: &Scenario) -> Model {
     let calls = scenario.services.iter().flat_map(stated::Service::calls);
-    let called = BTreeSet::from_iter(calls.map(|call| call.service.index()));
+    let called = SortedSet::from_iter(calls.map(|call| call.service.index()));
     let service = |(index, service): (usize, &stated::Service)| Service {
         name: service.name.clone(),
         role: match (service.external, called.contains(&index)) {
@@ -145,7 +144,7 @@ fn outline(scenario: &Scenario) -> Model {
             (true, true) => Role::Untraced,
             (true, false) => Role::Client,
         },
-        ports: BTreeSet::new(),
+        ports: SortedSet::new(),
         backend: service.backend.clone(),
         protocol: service.server.protocol,
         error_status: service.server.error_status,

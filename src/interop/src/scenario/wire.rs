@@ -1,8 +1,7 @@
 //! What proxies see of the calls, by traces and settings together, and what that rules out.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::protocol::{ErrorStatus, Protocol, Wire, operation_of};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::Notes;
 use super::join::{Joined, describe};
@@ -47,11 +46,11 @@ fn wires<'a>(
     model: &'a Model,
     loads: &'a [String],
     joined: &Joined<'_>,
-) -> BTreeMap<Selectors<'a>, BTreeSet<Wire>> {
+) -> SortedMap<Selectors<'a>, SortedSet<Wire>> {
     let services = model.services.iter().zip(&joined.declared);
     let callees: Vec<Wire> =
         services.map(|(service, declared)| of_service(service, *declared)).collect();
-    let mut wires: BTreeMap<Selectors<'a>, BTreeSet<Wire>> = BTreeMap::new();
+    let mut wires: SortedMap<Selectors<'a>, SortedSet<Wire>> = SortedMap::new();
     let mut add = |caller: &'a str, target: Target, wire: &Wire| {
         let to = Some(model.services[target.service].name.as_str());
         let operation = Some(model.operation(target).name.as_str());
@@ -86,7 +85,7 @@ pub(super) fn drop_ineffective(
 ) {
     let systems: Vec<&str> = systems.iter().map(|system| system.name()).collect();
     let wires = wires(model, loads, joined);
-    let mut dropped = BTreeMap::new();
+    let mut dropped = SortedMap::new();
     for (scope, settings) in &mut joined.scopes {
         let Scope::Calls { from, to, operation } = &*scope else { continue };
         let Some(matched) = wires.get(&[from, to, operation].map(Option::as_deref)) else {
@@ -100,7 +99,7 @@ pub(super) fn drop_ineffective(
             // Nobody misses a default, or a mechanism that is off.
             if setting.place.is_some() && setting.value != Value::Switch(false) {
                 let group = dropped.entry((calls.clone(), obstacle.cause()));
-                group.or_insert_with(|| (setting.place.clone(), BTreeSet::new())).1.insert(*key);
+                group.or_insert_with(|| (setting.place.clone(), SortedSet::new())).1.insert(*key);
             }
             false
         });

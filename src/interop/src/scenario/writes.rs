@@ -1,16 +1,15 @@
 //! Finds the operations that call a write, and reports which operations are taken for writes.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::protocol::operation_of;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::Notes;
 use crate::model::{Access, Model, Target};
 use crate::note::NoteKind;
 
 /// For each operation that would be a read, a write that it calls, itself or through others.
-pub(super) fn called_writes(model: &Model) -> BTreeMap<Target, Target> {
-    let mut found = BTreeMap::new();
+pub(super) fn called_writes(model: &Model) -> SortedMap<Target, Target> {
+    let mut found = SortedMap::new();
     for (service, caller) in model.services.iter().enumerate().rev() {
         for (operation, own) in caller.operations.iter().enumerate() {
             let write = own.calls.iter().find_map(|call| {
@@ -43,14 +42,14 @@ enum Decision {
 }
 
 /// Lists every decision with its reason.
-pub(super) fn report(model: &Model, called: &BTreeMap<Target, Target>, notes: &mut Notes) {
+pub(super) fn report(model: &Model, called: &SortedMap<Target, Target>, notes: &mut Notes) {
     if model.figures.requests == 0 {
         notes.assumed(
             "all loads and calls are writes; set `idempotent = true` where one only reads",
         );
         return;
     }
-    let mut lists: BTreeMap<Decision, Vec<String>> = BTreeMap::new();
+    let mut lists: SortedMap<Decision, Vec<String>> = SortedMap::new();
     for (service, own) in model.services.iter().enumerate() {
         let decide = |operation: usize| {
             let access = own.operations[operation].access;
@@ -66,7 +65,7 @@ pub(super) fn report(model: &Model, called: &BTreeMap<Target, Target>, notes: &m
             kinds.chunk_by(|(name, ..), (next, ..)| operation_of(name) == operation_of(next))
         {
             // Kinds are named only where they differ.
-            let distinct: BTreeSet<_> = kinds.iter().map(|(_, index)| decide(*index)).collect();
+            let distinct: SortedSet<_> = kinds.iter().map(|(_, index)| decide(*index)).collect();
             let is_uniform = distinct.len() == 1;
             for (name, index) in if is_uniform { &kinds[..1] } else { kinds } {
                 let name = if is_uniform { operation_of(name) } else { name };

@@ -1,6 +1,6 @@
 //! How far the model follows the lines of a proxy's file that state none of its settings.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use crate::source::Place;
 
@@ -8,13 +8,13 @@ use crate::source::Place;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Coverage {
     /// The lines that the model follows, such as those that select the requests of a setting.
-    pub followed: BTreeSet<Place>,
+    pub followed: SortedSet<Place>,
     /// The lines in which settings stand beside other directives, each without these settings and
     /// without secrets.
-    pub without_settings: BTreeMap<Place, String>,
+    pub without_settings: SortedMap<Place, String>,
     /// The lines that the model lacks, although they can save a request that would fail.
     /// Each has the service whose calls it concerns, if that is known.
-    pub unread_remedies: BTreeMap<Place, Option<String>>,
+    pub unread_remedies: SortedMap<Place, Option<String>>,
     /// The rules of which the model cannot tell which requests they take.
     pub undecided: Vec<UndecidedRule>,
 }

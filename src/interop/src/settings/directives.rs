@@ -1,10 +1,10 @@
 //! Words, mistakes and edits in files that are made of lines of directives.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::ops::Range;
 
 use hms_machine::Duration;
+use hms_machine::sorted::SortedMap;
 
 use super::{DeclaredService, KnownOperation, names};
 use crate::document::MAX_BYTES;
@@ -109,7 +109,7 @@ pub(super) fn indentation(source: &Source, offset: usize) -> &str {
 
 /// Edits of several files.
 #[derive(Debug, Default)]
-pub(super) struct Edits(BTreeMap<String, Vec<Edit>>);
+pub(super) struct Edits(SortedMap<String, Vec<Edit>>);
 
 impl Edits {
     pub(super) fn replace(&mut self, source: &Source, range: Range<usize>, text: String) {

@@ -2,7 +2,7 @@
 //!
 //! Comments, formatting, the order of keys and the division of manifests into files do not count.
 
-use std::collections::BTreeSet;
+use hms_machine::sorted::SortedSet;
 
 use super::kubernetes::{self, Manifests, cluster};
 use super::{System, SystemSettings, names, system_of};
@@ -53,7 +53,7 @@ pub struct Object {
     /// Where it begins.
     pub place: Place,
     /// The services that it may be about; empty for a file, which may be about all.
-    pub subjects: BTreeSet<String>,
+    pub subjects: SortedSet<String>,
     /// What it states.
     pub fields: Vec<Field>,
     /// Whether an API server has printed it.
@@ -136,7 +136,7 @@ pub(super) fn objects(
         let mut object = Object {
             name: format!("{} {namespace}{}", stated.kind, stated.name),
             place: stated.node.place(),
-            subjects: BTreeSet::from([stated.name.to_owned()]),
+            subjects: SortedSet::from([stated.name.to_owned()]),
             fields: Vec::new(),
             is_of_cluster,
             is_generated: is_of_cluster && cluster::is_generated(&stated),
@@ -157,7 +157,7 @@ pub(super) fn objects(
         objects.push(object);
     }
     let read =
-        BTreeSet::from_iter(found.settings.iter().filter_map(|setting| setting.place.as_ref()));
+        SortedSet::from_iter(found.settings.iter().filter_map(|setting| setting.place.as_ref()));
     let others = sources.iter().filter(|source| !kubernetes::recognize(source));
     objects.extend(others.map(|source| of_file(source, &read)));
     Ok(objects)
@@ -166,7 +166,8 @@ pub(super) fn objects(
 impl Object {
     /// Makes one field of a Secret, of which only the keys are public.
     fn join_fields(&mut self) {
-        let all = BTreeSet::from_iter(self.fields.drain(..).map(|field| (field.path, field.value)));
+        let all =
+            SortedSet::from_iter(self.fields.drain(..).map(|field| (field.path, field.value)));
         let value = all
             .iter()
             .flat_map(|(path, value)| [path.as_str(), "\0", value.as_str(), "\0"])
@@ -279,13 +280,13 @@ fn canonical(node: Node<'_>, path: &str) -> Option<String> {
 }
 
 fn with_sorted_keys(node: Node<'_>) -> String {
-    let entries: BTreeSet<String> =
+    let entries: SortedSet<String> =
         node.entries().map(|(key, value)| format!("{key}:{}", with_sorted_keys(value))).collect();
     let inner: String = entries.into_iter().chain(node.items().map(with_sorted_keys)).collect();
     format!("({}{inner})", node.as_str().unwrap_or(""))
 }
 
-fn of_file(source: &Source, read: &BTreeSet<&Place>) -> Object {
+fn of_file(source: &Source, read: &SortedSet<&Place>) -> Object {
     let place = |line| Place { file: source.name.clone(), line };
     let system = system_of(source);
     let mut fields = Vec::new();
@@ -338,7 +339,7 @@ fn of_file(source: &Source, read: &BTreeSet<&Place>) -> Object {
     Object {
         name,
         place: place(None),
-        subjects: BTreeSet::new(),
+        subjects: SortedSet::new(),
         fields,
         is_of_cluster: false,
         is_generated: false,

@@ -1,7 +1,7 @@
 //! Links what files of different kinds say about one system: which service runs a proxy, and which
 //! backend or callee is a service that another file declares.
 
-use std::collections::BTreeSet;
+use hms_machine::sorted::SortedSet;
 
 use super::names::{self, Names};
 use super::recorder::note;
@@ -35,7 +35,7 @@ pub(super) fn read_proxies(
     let has_mesh = found.systems.contains(&System::Istio);
     let mut modelled = Vec::new();
     let mut at_entry = Vec::new();
-    let mut public = BTreeSet::new();
+    let mut public = SortedSet::new();
     let mut calls = Vec::new();
     for (source, backends) in sources.iter().zip(&backends_by_file) {
         // A sidecar has one listener for its own service, and others for the calls of that service.
@@ -172,7 +172,7 @@ pub(super) fn merge_namesakes(services: &mut Vec<DeclaredService>, workloads: us
         }
     }
     // A second backend of one service has settings of its own, so it stays apart.
-    let mut has_backend = BTreeSet::new();
+    let mut has_backend = SortedSet::new();
     let mut index = workloads;
     while let Some(other) = services.get(index).cloned() {
         let name = spellings(&other).find_map(|name| known.find(name));

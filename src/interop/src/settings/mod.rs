@@ -29,10 +29,10 @@ mod targets;
 mod tests;
 mod unread;
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 use hms_machine::protocol::{Protocol, Wire};
+use hms_machine::sorted::SortedSet;
 use hms_machine::{Bytes, Duration};
 use hms_scenario::file::ScalingRate;
 use hms_scenario::model::Domain;
@@ -350,7 +350,7 @@ pub struct DeclaredService {
     /// Other names under which traces or routes may know it.
     pub aliases: Vec<String>,
     /// If it is the backend of a proxy, the ports of its servers.
-    pub backend_ports: Option<BTreeSet<u16>>,
+    pub backend_ports: Option<SortedSet<u16>>,
     /// The container that serves its requests.
     pub container: Option<String>,
     /// Its replicas, or the servers of a backend.

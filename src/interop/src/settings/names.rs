@@ -13,7 +13,7 @@
 //! A proxy's file in the folder of a service, such as `web/nginx.conf`, gives the calls of that
 //! service, and so do addresses in Spring's `application.yml` or `.properties`.
 
-use std::collections::BTreeMap;
+use hms_machine::sorted::SortedMap;
 
 const STEPS: usize = 4;
 
@@ -25,7 +25,7 @@ const KINDS: [&str; 7] =
 #[derive(Clone, Debug, Default)]
 pub struct Names {
     /// For each step, the service of a spelling; `None` if several have it.
-    steps: [BTreeMap<String, Option<String>>; STEPS],
+    steps: [SortedMap<String, Option<String>>; STEPS],
 }
 
 impl Names {

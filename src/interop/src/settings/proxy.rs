@@ -1,7 +1,7 @@
 //! What proxies share that configure all calls to a service together: their lists of conditions
 //! for a retry, and the steps of an export.
 
-use std::collections::BTreeSet;
+use hms_machine::sorted::SortedSet;
 
 use super::directives::Edits;
 use super::recorder::note;
@@ -35,7 +35,7 @@ pub(super) fn note_statuses<'a>(
     words: impl IntoIterator<Item = &'a str>,
     place: Place,
 ) {
-    let mut statuses: BTreeSet<u16> = words.into_iter().flat_map(str::parse).collect();
+    let mut statuses: SortedSet<u16> = words.into_iter().flat_map(str::parse).collect();
     let text = match (statuses.remove(&500), statuses.remove(&503)) {
         (true, false) => {
             Some(format!("status 503 of `{service}` is retried too, although only 500 is listed"))
@@ -126,7 +126,7 @@ impl Proxy {
     ) -> Result<SystemSettings, BadInput> {
         let mut found = SystemSettings::default();
         let plain_names = targets::plain_names(request);
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         for call in request.calls {
             let service = if request.files.is_empty() { &plain_names[&*call.to] } else { &call.to };
             if let Some(name) = call.operation.as_deref()

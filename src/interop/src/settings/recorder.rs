@@ -1,9 +1,8 @@
 //! Records the settings of one scope, within the ranges that a stack file allows.
 
-use std::collections::BTreeMap;
-
 use hms_machine::Duration;
 use hms_machine::protocol::{Protocol, Wire};
+use hms_machine::sorted::SortedMap;
 
 use super::names::Names;
 use super::range::within_range;
@@ -25,12 +24,12 @@ pub(super) fn note(found: &mut SystemSettings, kind: NoteKind, place: Place, tex
 /// The known operations, to be found by the names that files give their services.
 pub(super) struct Operations {
     names: Names,
-    pub(super) by_service: BTreeMap<String, Vec<KnownOperation>>,
+    pub(super) by_service: SortedMap<String, Vec<KnownOperation>>,
 }
 
 impl Operations {
     pub(super) fn new(found: &SystemSettings) -> Operations {
-        let mut by_service: BTreeMap<String, Vec<KnownOperation>> = BTreeMap::new();
+        let mut by_service: SortedMap<String, Vec<KnownOperation>> = SortedMap::new();
         for operation in &found.operations {
             by_service.entry(operation.service.clone()).or_default().push(operation.clone());
         }

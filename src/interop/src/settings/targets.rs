@@ -3,11 +3,10 @@
 //! What then applies is never predicted: the edited files are read again, so that rounding and side
 //! effects are those that an import would find.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::Duration;
 use hms_machine::protocol::{Protocol, Wire};
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_settings::Field;
 
 use super::names::Names;
@@ -33,9 +32,9 @@ pub(super) struct Target<Id> {
     /// The calls that it configures.
     pub(super) calls: Vec<Call>,
     /// The values to write, by key.
-    pub(super) wanted: BTreeMap<String, Value>,
+    pub(super) wanted: SortedMap<String, Value>,
     /// The keys that were written.
-    written: BTreeSet<String>,
+    written: SortedSet<String>,
     /// Whether to report a key whose value changes with the wanted ones.
     pub(super) has_side_effect: fn(&str) -> bool,
 }
@@ -45,8 +44,8 @@ impl<Id> Target<Id> {
         Target {
             part,
             calls: calls.iter().copied().cloned().collect(),
-            wanted: BTreeMap::new(),
-            written: BTreeSet::new(),
+            wanted: SortedMap::new(),
+            written: SortedSet::new(),
             has_side_effect: |_| true,
         }
     }
@@ -144,7 +143,7 @@ pub(super) fn assign<Id: Clone + Ord>(
     export: &mut Export,
     locate: impl Fn(&Call, &str) -> Result<Part<Id>, String>,
 ) -> Vec<Target<Id>> {
-    let mut targets: BTreeMap<Part<Id>, Target<Id>> = BTreeMap::new();
+    let mut targets: SortedMap<Part<Id>, Target<Id>> = SortedMap::new();
     for change in request.changes {
         let key = change.key.as_str();
         if let Scope::Service(_) = change.scope {
@@ -153,7 +152,7 @@ pub(super) fn assign<Id: Clone + Ord>(
             export.reject(change, reason);
             continue;
         }
-        let mut parts: BTreeMap<Part<Id>, Vec<&Call>> = BTreeMap::new();
+        let mut parts: SortedMap<Part<Id>, Vec<&Call>> = SortedMap::new();
         let mut has_effect = false;
         let decides = |call: &Scope| {
             change.scope.covers(call) && request.after(call, key) == Some(&change.value)
@@ -203,10 +202,10 @@ pub(super) fn assign_to_backends(
     export: &mut Export,
 ) -> Vec<Target<String>> {
     let services = Names::new(request.calls.iter().map(|call| call.to.as_str()));
-    let stated: BTreeMap<&String, &str> = (request.calls.iter())
+    let stated: SortedMap<&String, &str> = (request.calls.iter())
         .filter_map(|call| Some((call.wire.backend.as_ref()?, call.to.as_str())))
         .collect();
-    let mut backends: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    let mut backends: SortedMap<&str, Vec<String>> = SortedMap::new();
     for backend in &found.services {
         let mut names = [&backend.name].into_iter().chain(&backend.aliases);
         let namesake = names.find_map(|name| services.find(name));
@@ -218,8 +217,9 @@ pub(super) fn assign_to_backends(
         backends.extend(plain_names(request).into_iter().map(|(to, name)| (to, vec![name])));
     }
     let backend_word = proxy.backend_word;
-    let protocols =
-        BTreeMap::from_iter(found.services.iter().map(|service| (&service.name, service.protocol)));
+    let protocols = SortedMap::from_iter(
+        found.services.iter().map(|service| (&service.name, service.protocol)),
+    );
     let split = split_services(request, found, proxy, &backends);
     let locate = |call: &Call, key: &str| {
         let names = backends.get(call.to.as_str()).map_or(&[][..], Vec::as_slice);
@@ -244,8 +244,8 @@ pub(super) fn assign_to_backends(
     };
     let mut targets = assign(request, export, locate);
     // Operations without a change share the backend's conditions, so they may have side effects.
-    let changed = BTreeSet::from_iter(targets.iter().map(|target| target.part.id.clone()));
-    let mut unchanged: BTreeMap<Part<String>, Vec<&Call>> = BTreeMap::new();
+    let changed = SortedSet::from_iter(targets.iter().map(|target| target.part.id.clone()));
+    let mut unchanged: SortedMap<Part<String>, Vec<&Call>> = SortedMap::new();
     for call in request.calls.iter().filter(|call| split.contains(call.to.as_str())) {
         if let Some(part) = RESENDS.iter().find_map(|key| locate(call, key).ok())
             && changed.contains(&part.id)
@@ -270,9 +270,9 @@ fn split_services<'a>(
     request: &Request<'a>,
     found: &SystemSettings,
     proxy: &Proxy,
-    backends: &BTreeMap<&str, Vec<String>>,
-) -> BTreeSet<&'a str> {
-    let mut named = BTreeSet::new();
+    backends: &SortedMap<&str, Vec<String>>,
+) -> SortedSet<&'a str> {
+    let mut named = SortedSet::new();
     for setting in request.baseline.iter().chain(request.changes).chain(&found.settings) {
         if let Scope::Calls { to, operation: Some(_), .. } = &setting.scope
             && (proxy.is_of_route)(&setting.key)
@@ -280,7 +280,7 @@ fn split_services<'a>(
             named.insert(to.as_deref());
         }
     }
-    let mut services = BTreeSet::from_iter(request.calls.iter().map(|call| call.to.as_str()));
+    let mut services = SortedSet::from_iter(request.calls.iter().map(|call| call.to.as_str()));
     services.retain(|service| {
         let in_files = backends.get(service).into_iter().flatten().map(|name| Some(name.as_str()));
         in_files.chain([None, Some(*service)]).any(|name| named.contains(&name))
@@ -293,9 +293,9 @@ fn split_services<'a>(
 }
 
 /// For each called service, a name of its own that needs no quotes.
-pub(super) fn plain_names<'a>(request: &Request<'a>) -> BTreeMap<&'a str, String> {
-    let services: BTreeSet<&str> = request.calls.iter().map(|call| call.to.as_str()).collect();
-    let mut taken = BTreeSet::new();
+pub(super) fn plain_names<'a>(request: &Request<'a>) -> SortedMap<&'a str, String> {
+    let services: SortedSet<&str> = request.calls.iter().map(|call| call.to.as_str()).collect();
+    let mut taken = SortedSet::new();
     let name_of = |service: &'a str| {
         let mut name =
             service.replace(|sign: char| !sign.is_ascii_alphanumeric() && sign != '_', "-");
@@ -321,7 +321,7 @@ pub(super) fn report<Id>(
     system: &str,
     export: &mut Export,
 ) {
-    let keys: BTreeSet<&str> = readings.after.settings.iter().map(|each| &*each.key).collect();
+    let keys: SortedSet<&str> = readings.after.settings.iter().map(|each| &*each.key).collect();
     for target in targets {
         let Part { in_files, in_scenario, .. } = &target.part;
         let after = |key: &str| value_in(&readings.after.settings, in_files, key);

@@ -3,7 +3,7 @@
 //! **Contract.** Every such key is named, once however often it stands. Likely typing mistakes come
 //! first, then what could change a result, and all the rest in one line. No value is quoted.
 
-use std::collections::BTreeMap;
+use hms_machine::sorted::SortedMap;
 
 use crate::document::{Node, is_misspelling};
 use crate::note::{Note, NoteKind};
@@ -32,7 +32,7 @@ enum Weight {
 
 /// What was not used, each with its first place and the number of its places.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Unread(BTreeMap<(Weight, String), (Place, usize)>);
+pub(crate) struct Unread(SortedMap<(Weight, String), (Place, usize)>);
 
 fn has_part(key: &str, parts: &str) -> bool {
     let plain = key.to_ascii_lowercase().replace(|sign: char| !sign.is_ascii_alphanumeric(), "");
@@ -87,7 +87,7 @@ fn with_count(text: &str, count: usize) -> String {
 
 /// Keeps the first of the notes that ignore the same thing in several places.
 fn merge_repeated(notes: &mut Vec<Note>) {
-    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    let mut counts: SortedMap<String, usize> = SortedMap::new();
     notes.retain(|note| {
         note.kind != NoteKind::Ignored
             || *counts.entry(note.text.clone()).and_modify(|count| *count += 1).or_insert(1) == 1

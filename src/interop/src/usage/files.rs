@@ -1,9 +1,8 @@
 //! Reads exports into one curve for each quantity and service.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_dataset::DatasetError;
 use hms_dataset::monitoring::{Reading, readings};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::curve::{Curve, Points};
 use super::series::{Identity, Meaning, Quantity, Services, label, meaning};
@@ -56,8 +55,8 @@ pub(super) struct Key {
 /// The series of one quantity in one file.
 #[derive(Default)]
 struct Group {
-    services: BTreeSet<usize>,
-    times: BTreeSet<i64>,
+    services: SortedSet<usize>,
+    times: SortedSet<i64>,
     series: usize,
     /// For each series that keeps rising, by how much a second.
     slopes: Vec<f64>,
@@ -67,15 +66,15 @@ struct Reader<'a> {
     model: &'a Model,
     services: &'a Services<'a>,
     notes: &'a mut Vec<Note>,
-    parts: BTreeMap<Key, Vec<Series>>,
+    parts: SortedMap<Key, Vec<Series>>,
     /// The namespace and the cluster of each service.
-    places: BTreeMap<(usize, &'static str), String>,
+    places: SortedMap<(usize, &'static str), String>,
     /// The names of series that measure something else.
-    others: BTreeSet<String>,
+    others: SortedSet<String>,
     /// The names that mean no service.
-    strangers: BTreeSet<String>,
+    strangers: SortedSet<String>,
     /// For a quantity, the first file that has it only for such names.
-    foreign: BTreeMap<Quantity, String>,
+    foreign: SortedMap<Quantity, String>,
 }
 
 pub(super) fn read(
@@ -83,16 +82,16 @@ pub(super) fn read(
     model: &Model,
     services: &Services<'_>,
     notes: &mut Vec<Note>,
-) -> Result<BTreeMap<Key, Curve>, BadInput> {
+) -> Result<SortedMap<Key, Curve>, BadInput> {
     let mut reader = Reader {
         model,
         services,
         notes,
-        parts: BTreeMap::new(),
-        places: BTreeMap::new(),
-        others: BTreeSet::new(),
-        strangers: BTreeSet::new(),
-        foreign: BTreeMap::new(),
+        parts: SortedMap::new(),
+        places: SortedMap::new(),
+        others: SortedSet::new(),
+        strangers: SortedSet::new(),
+        foreign: SortedMap::new(),
     };
     for source in sources {
         reader.file(source)?;
@@ -103,7 +102,7 @@ pub(super) fn read(
         (NoteKind::Ignored, "series that are neither CPU use nor request rates"),
         reader.others,
     );
-    let mut curves = BTreeMap::new();
+    let mut curves = SortedMap::new();
     for (Key { quantity, service }, series) in reader.parts {
         let total = Total {
             quantity,
@@ -128,7 +127,7 @@ impl Reader<'_> {
         let file = source.name.as_str();
         let all =
             readings(&source.text).map_err(|error| unreadable(file, error))?.unwrap_or_default();
-        let mut groups: BTreeMap<Quantity, Group> = BTreeMap::new();
+        let mut groups: SortedMap<Quantity, Group> = SortedMap::new();
         let mut foreign = None;
         let mut is_unclear = false;
         for reading in &all {
@@ -211,7 +210,7 @@ impl Reader<'_> {
             }
             let cause = format!(
                 "the metrics are of other services ({}) than the traces ({})",
-                some_of(self.strangers.iter()),
+                some_of(Vec::from_iter(&self.strangers).into_iter()),
                 some_of(self.model.services.iter().map(|service| &service.name))
             );
             let fix = "export the traced services by pod or by name, or add the manifests that \

@@ -3,9 +3,8 @@
 //! `rate()` removes a metric's name, and a legend replaces it. So units, labels and at last the
 //! file's name count too. The values never decide: 2 may be cores or requests per second.
 
-use std::collections::BTreeMap;
-
 use hms_dataset::monitoring::Reading;
+use hms_machine::sorted::SortedMap;
 
 use crate::label::is_among;
 use crate::model::{Model, Role};
@@ -64,7 +63,7 @@ pub(super) enum Meaning {
 /// The services of a model by all their names.
 pub(super) struct Services<'a> {
     names: Names,
-    positions: BTreeMap<&'a str, usize>,
+    positions: SortedMap<&'a str, usize>,
     /// By position.
     pub(super) declared: Vec<Option<&'a DeclaredService>>,
 }
@@ -94,15 +93,15 @@ pub(super) struct Identity {
     pub(super) pod: Option<String>,
     pub(super) reporter: Reporter,
     /// The labels that say what is measured. The rest of a legend counts as one.
-    pub(super) labels: BTreeMap<String, String>,
+    pub(super) labels: SortedMap<String, String>,
     /// The labels that say who has collected it.
-    pub(super) scraper: BTreeMap<String, String>,
+    pub(super) scraper: SortedMap<String, String>,
 }
 
 impl Identity {
     pub(super) fn new(reading: &Reading, owner: &Owner<'_>, quantity: Quantity) -> Identity {
-        let mut labels = BTreeMap::new();
-        let mut scraper = BTreeMap::new();
+        let mut labels = SortedMap::new();
+        let mut scraper = SortedMap::new();
         for (name, value) in reading.labels().iter().filter(|(_, value)| !value.is_empty()) {
             let key = plain_key(name);
             if is_among(&key, SCRAPERS) || (owner.pod.is_some() && is_among(&key, SCRAPERS_OF_PODS))
@@ -155,7 +154,7 @@ impl<'a> Services<'a> {
         let servers =
             model.services.iter().zip(0..).filter(|(service, _)| service.role != Role::Client);
         let positions =
-            BTreeMap::from_iter(servers.map(|(service, index)| (service.name.as_str(), index)));
+            SortedMap::from_iter(servers.map(|(service, index)| (service.name.as_str(), index)));
         let traced = Names::new(positions.keys().copied());
         let mut names = traced.clone();
         let mut declared = vec![None; model.services.len()];

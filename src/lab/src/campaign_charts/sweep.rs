@@ -3,11 +3,11 @@
 //! One numeric axis gives lines, two give a heat map, and none gives dots. Whatever else varies gets
 //! a line or a map of its own, so nothing is averaged or joined across it.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use hms_machine::format::counted;
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 use hms_results::Columns;
 use hms_results::plots::{CURVE_COLORS, Chart, ChartCurve, HeatMap};
 use hms_search::Objective;
@@ -121,7 +121,7 @@ fn charts_of(objective: &Objective, means: &[Mean], layout: &Layout) -> Vec<Swee
 
 /// The means that agree in some factors, with the name of these values, in the campaign's order.
 fn groups(means: &[Mean], factors: &[&Factor]) -> Vec<(String, Vec<Mean>)> {
-    let mut by_labels: BTreeMap<Vec<&String>, Vec<Mean>> = BTreeMap::new();
+    let mut by_labels: SortedMap<Vec<&String>, Vec<Mean>> = SortedMap::new();
     for mean in means {
         let labels = factors.iter().map(|factor| &factor.labels[mean.configuration]);
         by_labels.entry(labels.collect()).or_default().push(*mean);

@@ -1,6 +1,5 @@
 //! Carries changes of rendered manifests back to where they come from.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::path::{Component, Path, PathBuf};
@@ -10,6 +9,7 @@ use hms_interop::patch::FileChange;
 use hms_interop::repository::{changes, kustomization, namespaces, values};
 use hms_interop::settings::Export;
 use hms_interop::source::Source;
+use hms_machine::sorted::SortedSet;
 
 use super::sharing;
 use crate::Stop;
@@ -134,7 +134,7 @@ fn patch_values(
         return Ok(None);
     }
     let mut edits = Vec::new();
-    let mut allowed = BTreeSet::new();
+    let mut allowed = SortedSet::new();
     for rendered in &release.output {
         let Some(file) = wanted.iter().find(|file| file.name == rendered.name) else { continue };
         let after = namespaces::restore(&file.after);

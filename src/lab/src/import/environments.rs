@@ -10,20 +10,20 @@
 //! the routes of a single folder, a later object replaces an earlier one. Unrelated applications
 //! that no name, image or path tells apart become one model.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use hms_interop::repository::outline::Outline;
 use hms_interop::settings::System;
 use hms_interop::settings::names::same;
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::layout::{self, folder_of};
 use super::parts::Part;
 use super::unrendered::Unrendered;
 
 /// Parts, by their indices.
-pub(super) type Set = BTreeSet<usize>;
+pub(super) type Set = SortedSet<usize>;
 
 /// The environments of these parts; one if there are no rivals.
 pub(super) fn find(parts: &[Part]) -> Vec<Set> {
@@ -34,7 +34,8 @@ pub(super) fn find(parts: &[Part]) -> Vec<Set> {
     }
     let has_services = |set: &Set| set.iter().any(|part| !parts[*part].outline.services.is_empty());
     let options = if has_services(&all) { sorter.optional_routes() } else { Set::new() };
-    let required = (&all - &options).into_iter().filter(|part| !parts[*part].outline.is_inert());
+    let required =
+        all.difference(&options).copied().filter(|part| !parts[*part].outline.is_inert());
     let sets = sorter.split(required.collect(), 0);
     let units = Vec::from_iter(sets.into_iter().map(|set| sorter.unit(set)));
     let mut found: Vec<Set> = Vec::new();
@@ -70,7 +71,7 @@ fn rivals(parts: &[Part]) -> Vec<Set> {
         parts.iter().all(|part| part.at.is_named() || folder_of(&part.at.path) == part.at.root);
     let is_exempt =
         |part: &Part| part.is_file() && (part.at.is_named() || (is_flat && has_only_routes(part)));
-    let mut claimants: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    let mut claimants: SortedMap<&str, Vec<usize>> = SortedMap::new();
     for (index, part) in parts.iter().enumerate().filter(|(_, part)| !is_exempt(part)) {
         for claim in part.outline.claims.keys() {
             let earlier = claimants.entry(claim).or_default();
@@ -128,8 +129,8 @@ struct Signs<'a> {
 impl<'a> Signs<'a> {
     fn of(
         part: &'a Part,
-        workloads: &BTreeSet<&str>,
-        names: &BTreeSet<&String>,
+        workloads: &SortedSet<&str>,
+        names: &SortedSet<&String>,
         unrendered: &[&'a Unrendered],
     ) -> Signs<'a> {
         let mut folders = part.at.path.ancestors().skip(1).map(layout::file_name);
@@ -246,9 +247,9 @@ fn are_siblings(first: &Part, second: &Part) -> bool {
 /// Parts without rivals among them.
 struct Unit<'a> {
     set: Set,
-    names: BTreeSet<&'a String>,
+    names: SortedSet<&'a String>,
     /// The references that it does not resolve itself.
-    needs: BTreeSet<&'a String>,
+    needs: SortedSet<&'a String>,
     environment: Option<&'static str>,
 }
 
@@ -266,7 +267,7 @@ impl<'a> Sorter<'a> {
     /// The files of routes in folders that offer several versions of a route, as tutorials do.
     /// Only the user knows which of them are applied.
     fn optional_routes(&self) -> Set {
-        let mut folders: BTreeMap<&Path, Set> = BTreeMap::new();
+        let mut folders: SortedMap<&Path, Set> = SortedMap::new();
         for (index, part) in self.parts.iter().enumerate() {
             if has_only_routes(part) && part.is_file() && part.environment().is_none() {
                 folders.entry(folder_of(&part.at.path)).or_default().insert(index);
@@ -287,7 +288,7 @@ impl<'a> Sorter<'a> {
         if !self.clash(&set, &set) {
             return vec![set];
         }
-        let mut folders: BTreeMap<_, Set> = BTreeMap::new();
+        let mut folders: SortedMap<_, Set> = SortedMap::new();
         let mut files = Set::new();
         let mut units = Vec::new();
         for index in set {
@@ -316,7 +317,7 @@ impl<'a> Sorter<'a> {
     fn unit(&self, set: Set) -> Unit<'a> {
         let all = self.parts;
         let parts = || set.iter().map(|index| &all[*index]);
-        let names = BTreeSet::from_iter(parts().flat_map(|part| &part.outline.names));
+        let names = SortedSet::from_iter(parts().flat_map(|part| &part.outline.names));
         let references = parts().flat_map(|part| &part.outline.references);
         let needs = references.filter(|name| !names.contains(name)).collect();
         let environment = parts().find_map(Part::environment);
@@ -355,7 +356,9 @@ impl<'a> Sorter<'a> {
             let is_undisputed =
                 |unit: &&Unit<'_>| open.iter().all(|other| !self.clash(&unit.set, &other.set));
             match needed.or_else(|| open.iter().copied().find(is_undisputed)) {
-                Some(unit) => whole = self.unit(&whole.set | &unit.set),
+                Some(unit) => {
+                    whole = self.unit(whole.set.iter().chain(&unit.set).copied().collect())
+                }
                 None => return whole.set,
             }
         }

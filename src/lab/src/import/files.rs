@@ -2,7 +2,6 @@
 //!
 //! Each file is read once, as a stream, so it may be a pipe. Only Parquet and zip need a real file.
 
-use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, BufReader, Read};
 use std::ops::Range;
@@ -15,6 +14,7 @@ use hms_interop::settings::{self, System};
 use hms_interop::source::{Place, RENDERED, STANDARD_INPUT, Source};
 use hms_interop::traces::{self, HEAD_BYTES, Spans};
 use hms_interop::usage;
+use hms_machine::sorted::SortedSet;
 
 use super::layout::{self, CHART, STDIN, canonical};
 use super::parquet;
@@ -53,7 +53,7 @@ pub(crate) struct Found {
     /// Files in folders and archives that have neither traces nor settings.
     pub(crate) skipped: Vec<String>,
     /// Those of them that seem to have settings in an unknown format.
-    pub(super) unknown: BTreeSet<String>,
+    pub(super) unknown: SortedSet<String>,
     /// The files of settings, each with its range in `settings` as they were read.
     pub(super) files: Vec<(Located, Range<usize>)>,
     /// The other files that were recognized.
@@ -68,9 +68,9 @@ pub(crate) struct Found {
     /// Links that loop or lead nowhere.
     pub(super) bad_links: Vec<String>,
     /// The canonical paths of the files and folders that were visited.
-    visited: BTreeSet<PathBuf>,
+    visited: SortedSet<PathBuf>,
     /// The canonical paths of the files with traces or settings.
-    used: BTreeSet<PathBuf>,
+    used: SortedSet<PathBuf>,
 }
 
 impl Found {
@@ -280,7 +280,7 @@ impl Found {
                 && !layout::is_stray(Path::new(entry))
                 && !entry.split('/').any(is_hidden)
         };
-        let entries: BTreeSet<String> =
+        let entries: SortedSet<String> =
             archive.file_names().filter(is_visible).map(str::to_owned).collect();
         for entry in entries {
             let mut content = archive.by_name(&entry).map_err(failed)?;

@@ -3,14 +3,13 @@
 //!
 //! It tries one export of each kind of change, so the exporters alone decide what they can write.
 
-use std::collections::BTreeMap;
-
 use hms_inputs::Inputs;
 use hms_interop::note::{Note, NoteKind};
 use hms_interop::scenario::Import;
 use hms_interop::settings::{self, Call, Request, Scope, Setting, System, Value};
 use hms_interop::source::Source;
 use hms_machine::Duration;
+use hms_machine::sorted::SortedMap;
 use hms_scenario::model::Fixed;
 use hms_settings::Key;
 
@@ -30,7 +29,7 @@ const KINDS: [(&str, &str, Sample); 3] = [
 pub(super) fn mark(texts: &mut Import, inputs: &Inputs, system: System, files: &[Source]) -> bool {
     let translation = Translation::new(inputs);
     let unchanged = translation.request(&[], files);
-    let mut fixed: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    let mut fixed: SortedMap<&str, Vec<&str>> = SortedMap::new();
     for (kind, key, sample) in KINDS {
         // Another system may carry the calls that this one does not.
         if kind == "all"
@@ -73,7 +72,7 @@ fn rejected<'a>(
     key: &str,
     sample: Sample,
 ) -> Vec<(&'a str, String)> {
-    let mut by_callee: BTreeMap<&str, Vec<&Call>> = BTreeMap::new();
+    let mut by_callee: SortedMap<&str, Vec<&Call>> = SortedMap::new();
     for call in unchanged.calls {
         if call.wire.obstacle(system.name(), key).is_none() {
             by_callee.entry(&call.to).or_default().push(call);

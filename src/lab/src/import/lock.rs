@@ -5,7 +5,6 @@
 //! like a secret nothing at all. A cluster's objects have values that no repository shows, so their
 //! variables, arguments, annotations and ConfigMaps get no digests either.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Not;
 use std::path::{Path, PathBuf};
 
@@ -16,6 +15,7 @@ use hms_interop::scenario::stated::{Stated, Values};
 use hms_interop::secrets::{is_secret_name, redact};
 use hms_interop::settings::{self, Author, Pods};
 use hms_interop::source::{Place, Source};
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_trial::settings::Scope;
 use serde::{Deserialize, Serialize};
 
@@ -81,13 +81,13 @@ pub(crate) struct Lock {
     pub(crate) format: Format,
     /// The Services that select the pods of each service.
     #[serde(default)]
-    pub(crate) hosts: BTreeMap<String, Vec<String>>,
+    pub(crate) hosts: SortedMap<String, Vec<String>>,
     /// The Services that select no workload.
     #[serde(default)]
     pub(crate) empty_hosts: Vec<String>,
     /// The services whose users pass a proxy that HMS does not read.
     #[serde(default)]
-    pub(crate) behind_unknown_proxy: BTreeSet<String>,
+    pub(crate) behind_unknown_proxy: SortedSet<String>,
     /// The services whose calls do not pass the proxy; `None` in the lock of a release that gave
     /// all calls the proxy's defaults, and read one location of each upstream.
     #[serde(default)]
@@ -100,10 +100,10 @@ pub(crate) struct Lock {
     pub(crate) coverage: settings::Coverage,
     /// The objects with values that have no digest.
     #[serde(skip)]
-    pub(crate) with_secrets: BTreeSet<String>,
+    pub(crate) with_secrets: SortedSet<String>,
     /// The pods of each service, in files that have just been read.
     #[serde(skip)]
-    pub(crate) pods: BTreeMap<String, Pods>,
+    pub(crate) pods: SortedMap<String, Pods>,
 }
 
 /// As [`settings::Object`].
@@ -111,11 +111,11 @@ pub(crate) struct Lock {
 pub(crate) struct Object {
     pub(crate) name: String,
     pub(crate) place: Place,
-    subjects: BTreeSet<String>,
+    subjects: SortedSet<String>,
     pub(crate) fields: Vec<Field>,
     /// Its lines among [`settings::Coverage::followed`].
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) followed_lines: BTreeSet<usize>,
+    #[serde(default, skip_serializing_if = "SortedSet::is_empty")]
+    pub(crate) followed_lines: SortedSet<usize>,
     #[serde(default, skip_serializing_if = "Not::not")]
     pub(crate) is_of_cluster: bool,
     #[serde(skip)]
@@ -281,7 +281,8 @@ impl Lock {
     pub(super) fn into_text(mut self, scenario: &Path, origins: &Origins) -> String {
         self.forget_private_values();
 
-        let mut places = BTreeSet::from_iter(self.places.iter().map(|(_, _, place)| place.clone()));
+        let mut places =
+            SortedSet::from_iter(self.places.iter().map(|(_, _, place)| place.clone()));
         for object in &self.objects {
             places.extend(
                 object

@@ -1,6 +1,5 @@
 //! The systems that the user can choose among, each with a command that is known to work.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use hms_inputs::shell::quoted;
@@ -8,6 +7,7 @@ use hms_interop::error::BadInput;
 use hms_interop::repository::namespaces::{self, Group};
 use hms_interop::settings::System;
 use hms_machine::format::counted;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::environments::{self, Set};
 use super::files::{Found, Located, bad};
@@ -36,7 +36,7 @@ pub(crate) struct Request<'a> {
 }
 
 /// As `6 services: a, b, c, d, …`.
-pub(super) fn summary(names: &BTreeSet<String>, noun: &str) -> String {
+pub(super) fn summary(names: &SortedSet<String>, noun: &str) -> String {
     let shown = names.iter().take(ITEMS_SHOWN).map(|name| name.escape_debug().to_string());
     let shown = Vec::from_iter(shown.chain((names.len() > ITEMS_SHOWN).then(|| "…".to_owned())));
     let colon = if names.is_empty() { "" } else { ": " };
@@ -79,7 +79,7 @@ impl Menu<'_> {
             let outlines = || set.iter().map(|index| &self.parts[*index].outline);
             let groups = namespaces::groups(outlines());
             let names = Vec::from_iter(groups.iter().flat_map(|group| &group.workloads));
-            let is_ambiguous = BTreeSet::from_iter(&names).len() < names.len();
+            let is_ambiguous = SortedSet::from_iter(&names).len() < names.len();
             if groups.len() < 2 || (is_decided && !is_ambiguous) {
                 let workloads =
                     outlines().flat_map(|outline| outline.services.iter().cloned()).collect();
@@ -118,7 +118,7 @@ impl Menu<'_> {
             ))
         });
         // Many versions of one system must not crowd the others out of the list.
-        let mut versions: BTreeMap<_, usize> = BTreeMap::new();
+        let mut versions: SortedMap<_, usize> = SortedMap::new();
         let (mut first, rest): (Vec<Choice>, Vec<Choice>) =
             choices.into_iter().partition(|choice| {
                 let count = versions.entry(choice.group.workloads.clone()).or_default();
@@ -164,7 +164,7 @@ impl Menu<'_> {
         let command = (self.request.command)(&words.join(" ")).replace(char::is_control, "?");
 
         let mut content = summary(&group.workloads, "service");
-        let stated: BTreeSet<&String> = if namespaces.is_empty() {
+        let stated: SortedSet<&String> = if namespaces.is_empty() {
             set.iter().flat_map(|index| self.parts[*index].outline.namespaces()).collect()
         } else {
             namespaces.iter().collect()
@@ -272,7 +272,7 @@ impl Menu<'_> {
             .iter()
             .zip(0..)
             .filter(|(part, at)| !part.outline.is_inert() && !is_offered(*at));
-        let rest = BTreeSet::from_iter(rest.map(|(part, _)| part.at.path.display().to_string()));
+        let rest = SortedSet::from_iter(rest.map(|(part, _)| part.at.path.display().to_string()));
         if !rest.is_empty() {
             list += &format!("\n  if you also deploy them, add {}", summary(&rest, "other file"));
         }

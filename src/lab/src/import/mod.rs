@@ -15,7 +15,6 @@ pub(crate) mod render;
 pub(crate) mod selection;
 mod unrendered;
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use hms_inputs::files::{self as single_files, FileError};
@@ -26,6 +25,7 @@ use hms_interop::scenario::{self, BadOption, Import};
 use hms_interop::source::Source;
 use hms_interop::{model, settings, usage};
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, Seed};
 use hms_trial::Detail;
 use serde_json::{Value, json};
@@ -375,7 +375,7 @@ fn check_free(path: &Path, force: bool) -> Result<(), Error> {
 
 /// Which files were taken for what.
 fn notes_on_files(found: &Found) -> Vec<Note> {
-    let mut traces: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    let mut traces: SortedMap<&str, Vec<&str>> = SortedMap::new();
     for (file, format) in &found.traces {
         traces.entry(format).or_default().push(file);
     }
@@ -406,7 +406,7 @@ fn model_error(error: InputError, sources: &[Source]) -> Error {
     let systems = sources
         .iter()
         .filter_map(|source| Some((settings::system_of(source)?, source.name.as_str())));
-    let proxies = BTreeMap::from_iter(systems.filter(|(system, _)| system.is_proxy()));
+    let proxies = SortedMap::from_iter(systems.filter(|(system, _)| system.is_proxy()));
     let [first, second, ..] = Vec::from_iter(proxies.into_values())[..] else {
         return Error::Model(Box::new(error));
     };

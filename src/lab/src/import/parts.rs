@@ -3,7 +3,6 @@
 //! The releases that a part declares for Argo CD, Flux or Helmfile belong to it. For a chart without
 //! any, each file such as `values-prod.yaml` is an environment.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use hms_interop::error::BadInput;
@@ -14,6 +13,7 @@ use hms_interop::repository::releases::{in_helmfile, in_manifests};
 use hms_interop::repository::{helm, namespaces};
 use hms_interop::settings::{self, System};
 use hms_interop::source::Source;
+use hms_machine::sorted::SortedSet;
 
 use super::files::{Found, Located, bad, read_source};
 use super::layout::{self, CHART, canonical, file_name, folder_of};
@@ -202,11 +202,11 @@ pub(super) fn assemble(
     let overlays = Vec::from_iter(found.kustomizations.iter().map(|at| Overlay::scan(&at.path)));
     let inputs =
         |overlay: &Overlay| Vec::from_iter(overlay.inputs[1..].iter().map(|path| canonical(path)));
-    let loaded = BTreeSet::from_iter(overlays.iter().flat_map(inputs));
+    let loaded = SortedSet::from_iter(overlays.iter().flat_map(inputs));
     let usable =
         overlays.iter().filter(|overlay| overlay.obstacle.is_none() && !overlay.is_component);
-    let bases = BTreeSet::from_iter(usable.flat_map(inputs));
-    let folders = BTreeSet::from_iter(overlays.iter().map(|overlay| folder_of(&overlay.file)));
+    let bases = SortedSet::from_iter(usable.flat_map(inputs));
+    let folders = SortedSet::from_iter(overlays.iter().map(|overlay| folder_of(&overlay.file)));
     let mut unlisted = Vec::new();
     let mut parts = of_files(found);
     parts.retain(|part| {
@@ -266,7 +266,7 @@ pub(super) fn assemble(
         !matches!(part.origin, Origin::Chart(_)) || !is_replaced(&part.at, &declared)
     });
     let values = parts.iter().flat_map(|part| &part.releases).flat_map(Release::files);
-    let values = BTreeSet::from_iter(values.map(canonical));
+    let values = SortedSet::from_iter(values.map(canonical));
     // Values may look like the settings of an application.
     parts.retain(|part| !values.contains(&canonical(&part.at.path)));
     let unused = found.values.iter().filter(|file| !values.contains(&canonical(file)));

@@ -1,6 +1,5 @@
 //! A chart with all that Helm needs to render it as it is deployed.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -12,6 +11,7 @@ use hms_interop::repository::helm;
 use hms_interop::repository::releases::{Declaration, Layer};
 use hms_interop::repository::values::Values;
 use hms_interop::source::Source;
+use hms_machine::sorted::SortedMap;
 
 use super::files::read_source;
 use super::layout::{CHART, canonical, folder_of, relative};
@@ -129,7 +129,7 @@ impl Release {
     }
 
     fn add_apis(&mut self) {
-        let mut asked = BTreeMap::new();
+        let mut asked = SortedMap::new();
         for file in ["templates", "charts"]
             .iter()
             .flat_map(|name| files_below(&self.folder.join(name), DEPTH_MAX))

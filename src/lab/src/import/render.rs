@@ -6,7 +6,6 @@
 //! A chart needs Helm 3.16 if it has a schema or subcharts. Hooks are left out, and so are the
 //! subcharts that Helm would have to download.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io;
@@ -21,6 +20,7 @@ use hms_interop::note::{Note, NoteKind};
 use hms_interop::repository::kustomization::{Kustomization, files_of_transformers};
 use hms_interop::repository::{helm, namespaces};
 use hms_interop::source::{Place, RENDERED, Source};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::files::{bad, read_source};
 use super::layout::{self, CHART, canonical, folder_of};
@@ -57,7 +57,7 @@ impl Overlay {
             is_plain: true,
             obstacle: None,
         };
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let mut pending = vec![(file.to_owned(), false)];
         while let Some((next, is_transformer)) = pending.pop() {
             if seen.insert((canonical(&next), is_transformer))
@@ -157,12 +157,12 @@ pub(crate) struct Renderer<'a> {
     /// After one has hung no other starts, so that the message comes soon.
     has_hung: bool,
     /// By their arguments. Trying out the offered commands asks for them again.
-    outputs: BTreeMap<Vec<OsString>, String>,
+    outputs: SortedMap<Vec<OsString>, String>,
 }
 
 impl<'a> Renderer<'a> {
     pub(crate) fn new(stop: Stop<'a>) -> Renderer<'a> {
-        Renderer { stop, time_limit: TIME_LIMIT, has_hung: false, outputs: BTreeMap::new() }
+        Renderer { stop, time_limit: TIME_LIMIT, has_hung: false, outputs: SortedMap::new() }
     }
 
     /// Renders an overlay from `folder`, which is its own or a copy.

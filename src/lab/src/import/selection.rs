@@ -4,7 +4,6 @@
 //! with a command that selects it. What is left out has a note.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use hms_interop::error::BadInput;
@@ -15,6 +14,7 @@ use hms_interop::repository::outline::{Outline, may_matter};
 use hms_interop::settings::{self, System};
 use hms_interop::source::Source;
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedSet;
 
 use super::files::{Found, bad, read_source};
 use super::layout;
@@ -142,7 +142,7 @@ impl Selection {
                 read.extend_from_slice(&overlay.inputs);
             }
         }
-        let read = BTreeSet::from_iter(read.iter().map(|path| layout::canonical(path)));
+        let read = SortedSet::from_iter(read.iter().map(|path| layout::canonical(path)));
         let recognized = found.files.iter().map(|(at, _)| at.path.as_path());
         let all = found.skipped.iter().map(Path::new).chain(recognized);
         all.filter(|path| !layout::is_stray(path) && !read.contains(&layout::canonical(path)))
@@ -236,7 +236,7 @@ fn drop_irrelevant_broken_files(parts: &mut Vec<Part>, notes: &mut Vec<Note>) {
 /// Clears the errors of files that can be read together with the others of their system.
 fn pardon_fragments(parts: &mut [Part]) {
     let broken = parts.iter().filter(|part| part.error.is_some() && part.is_file());
-    for system in BTreeSet::from_iter(broken.filter_map(|part| part.outline.system)) {
+    for system in SortedSet::from_iter(broken.filter_map(|part| part.outline.system)) {
         let of_system =
             Vec::from_iter(parts.iter_mut().filter(|part| part.outline.system == Some(system)));
         if settings::read(&Vec::from_iter(of_system.iter().flat_map(|part| part.sources.clone())))
@@ -259,7 +259,7 @@ fn choose_namespaces(
     }
     let unmarked = parts.to_vec();
     let sources = parts.iter_mut().flat_map(|part| &mut part.sources);
-    let seen = BTreeSet::from_iter(sources.flat_map(|source| namespaces::choose(source, chosen)));
+    let seen = SortedSet::from_iter(sources.flat_map(|source| namespaces::choose(source, chosen)));
     if let Some(unknown) =
         chosen.iter().find(|name| !seen.contains(*name) && !found.spans.has_namespace(name))
         && parts.iter().all(|part| part.error.is_none())

@@ -1,9 +1,9 @@
 //! The releases that a repository declares and HMS cannot render, and how to import them instead.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use hms_interop::note::{Note, NoteKind};
+use hms_machine::sorted::SortedSet;
 
 /// The other way to get what is deployed, beside [`kubectl_get`].
 pub(super) const RENDERERS: &str = "the output of `helm template` or `kustomize build`";
@@ -21,7 +21,7 @@ pub(super) struct Unrendered {
 
 /// The command that prints what is deployed. It has the releases' namespace, if they agree on one.
 pub(super) fn kubectl_get(releases: &[&Unrendered]) -> String {
-    let namespaces: BTreeSet<_> =
+    let namespaces: SortedSet<_> =
         releases.iter().map(|release| release.namespace.as_deref()).collect();
     let common = namespaces
         .first()

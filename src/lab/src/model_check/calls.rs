@@ -3,9 +3,8 @@
 //! Both sides are counted from their operations, for the traced number of requests from outside.
 //! So neither the load nor failures make a difference here.
 
-use std::collections::BTreeMap;
-
 use hms_interop::model::Model;
+use hms_machine::sorted::SortedMap;
 use hms_scenario::model::Scenario;
 
 use super::TOLERANCE;
@@ -57,7 +56,7 @@ pub(super) fn compare(
     scenario: &Scenario,
     loads: &[u64],
     model: &Model,
-    names: &BTreeMap<&str, &str>,
+    names: &SortedMap<&str, &str>,
 ) -> Vec<CallRow> {
     let requests = model.figures.requests as f64;
     let mut calls = of_scenario(scenario, loads, requests);
@@ -87,7 +86,7 @@ fn of_scenario<'a>(
     scenario: &'a Scenario,
     loads: &[u64],
     requests: f64,
-) -> BTreeMap<(Option<&'a str>, &'a str), Counts> {
+) -> SortedMap<(Option<&'a str>, &'a str), Counts> {
     let name = |service: usize| scenario.services[service].name.as_str();
     let scale = requests / loads.iter().sum::<u64>().max(1) as f64;
     // The calls of one depth: caller, callee and operation, their number and their batch.
@@ -102,9 +101,9 @@ fn of_scenario<'a>(
             ));
         }
     }
-    let mut calls: BTreeMap<_, Counts> = BTreeMap::new();
+    let mut calls: SortedMap<_, Counts> = SortedMap::new();
     while !made.is_empty() {
-        let mut reached: BTreeMap<(usize, usize), Counts> = BTreeMap::new();
+        let mut reached: SortedMap<(usize, usize), Counts> = SortedMap::new();
         for (from, target, count, batch) in made.drain(..) {
             for counts in [
                 calls.entry((from, name(target.0))).or_default(),

@@ -18,14 +18,13 @@ mod calls;
 mod report;
 mod simulated;
 
-use std::collections::BTreeMap;
-
 use hms_inputs::Inputs;
 use hms_interop::error::BadInput;
 use hms_interop::model::Model;
 use hms_interop::scenario::BadOption;
 use hms_interop::settings::names::Names;
 use hms_machine::Duration;
+use hms_machine::sorted::SortedMap;
 use hms_sim::kernel::RunError;
 
 use crate::Stop;
@@ -238,10 +237,10 @@ pub(crate) fn compare(
         |figures: Figures| Side { rate: model.rate(&figures).map(|rate| rate / sampling), figures };
     let row = |name: &str, measured, simulated| Row { name: name.to_owned(), measured, simulated };
     let traced = Names::new(model.services.iter().map(|service| service.name.as_str()));
-    let mut left: BTreeMap<&str, Figures> =
+    let mut left: SortedMap<&str, Figures> =
         model.services.iter().map(|service| (service.name.as_str(), service.figures)).collect();
     let mut services = Vec::new();
-    let mut names = BTreeMap::new();
+    let mut names = SortedMap::new();
     for (service, simulated) in scenario.services.iter().zip(simulated.services) {
         let (name, figures) =
             traced.find(&service.name).and_then(|name| left.remove_entry(name)).unzip();

@@ -3,9 +3,8 @@
 //! **Contract.** What the cluster has filled in is no difference. Two objects that both come from
 //! manifests are left as they are.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_interop::settings::Author;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::edits::Edit;
 use super::result::{Remark, listed};
@@ -45,7 +44,7 @@ pub(super) fn align(old: &mut Lock, new: &mut Lock) -> Vec<Remark> {
     }
 
     // The locks of earlier releases have generated objects too.
-    let generated: BTreeSet<String> = new
+    let generated: SortedSet<String> = new
         .objects
         .extract_if(.., |object| object.is_generated)
         .map(|object| object.name)
@@ -97,7 +96,7 @@ fn take_unlisted(files: &mut Lock, cluster: &Lock) -> Vec<String> {
     if !cluster.is_of_cluster() {
         return Vec::new();
     }
-    let kinds: BTreeSet<&str> = cluster.objects.iter().map(|object| identity(object).0).collect();
+    let kinds: SortedSet<&str> = cluster.objects.iter().map(|object| identity(object).0).collect();
     let unlisted = files.objects.extract_if(.., |object| {
         let (kind, ..) = identity(object);
         UNLISTED_KINDS.contains(&kind) && !kinds.contains(kind)
@@ -125,7 +124,7 @@ fn align_fields(before: &mut Object, after: &mut Object, format: Format) {
     drop_lone_defaults(after, before);
 
     // A variable can be stated twice, so each field is paired once.
-    let mut unpaired: BTreeMap<&str, Vec<&Field>> = BTreeMap::new();
+    let mut unpaired: SortedMap<&str, Vec<&Field>> = SortedMap::new();
     for field in after.fields.iter().rev() {
         unpaired.entry(&field.path).or_default().push(field);
     }
@@ -140,7 +139,7 @@ fn align_fields(before: &mut Object, after: &mut Object, format: Format) {
 }
 
 fn drop_lone_defaults(object: &mut Object, other: &Object) {
-    let paths: BTreeSet<&String> = other.fields.iter().map(|field| &field.path).collect();
+    let paths: SortedSet<&String> = other.fields.iter().map(|field| &field.path).collect();
     object.fields.retain(|field| field.author == Author::User || paths.contains(&field.path));
 }
 

@@ -1,10 +1,10 @@
 //! The fields in which two versions of the files differ, and those of them that no edit explains.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use hms_interop::settings;
 use hms_interop::source::Place;
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_settings::System;
 use hms_trial::settings::Scope;
 
@@ -250,7 +250,7 @@ pub(super) fn differences<'a>(old: &'a Lock, new: &'a Lock) -> Vec<Difference<'a
     }
     // A removed field has no line in the new files, so it is reported at its object.
     let new_places =
-        BTreeMap::from_iter(new.objects.iter().map(|object| (&object.name, &object.place)));
+        SortedMap::from_iter(new.objects.iter().map(|object| (&object.name, &object.place)));
     for (object, field) in fields_only_in(old, new) {
         let place = match new_places.get(&object.name) {
             Some(&place) => place.clone(),
@@ -264,7 +264,7 @@ pub(super) fn differences<'a>(old: &'a Lock, new: &'a Lock) -> Vec<Difference<'a
 /// The fields of `lock` that `other` lacks. Lines can repeat, so each is matched only once, and
 /// first with a line under the same heading.
 fn fields_only_in<'a>(lock: &'a Lock, other: &Lock) -> Vec<(&'a Object, &'a Field)> {
-    let mut unmatched: BTreeMap<_, Vec<u64>> = BTreeMap::new();
+    let mut unmatched: SortedMap<_, Vec<u64>> = SortedMap::new();
     for (object, field, heading) in with_headings(other) {
         unmatched.entry((&object.name, &field.path, field.digest)).or_default().push(heading);
     }
@@ -387,7 +387,7 @@ pub(super) fn not_modelled(
             && !difference.is_unknown_location(locks)
             && edits.iter().any(|(edit, sources)| difference.is_explained_by(edit, sources))
     });
-    let mut unexplained: BTreeMap<&str, BTreeMap<(bool, String), &Place>> = BTreeMap::new();
+    let mut unexplained: SortedMap<&str, SortedMap<(bool, String), &Place>> = SortedMap::new();
     for difference in rest {
         let Difference { object, field, place, .. } = difference;
         if field.path.is_empty()
@@ -405,7 +405,7 @@ pub(super) fn not_modelled(
             .entry((!is_target(field), path))
             .or_insert(place);
     }
-    let remark = |(name, fields): (&str, BTreeMap<(bool, String), &Place>)| {
+    let remark = |(name, fields): (&str, SortedMap<(bool, String), &Place>)| {
         let paths = Vec::from_iter(fields.keys().map(|(_, path)| path.as_str())).join(", ");
         Remark {
             text: format!("{name}: the model does not reflect the change of {paths}.")
@@ -433,7 +433,8 @@ fn block_of(key: &str) -> Option<&'static str> {
 
 /// The first line of a proxy's file that has moved: it may mean something else there.
 pub(super) fn moved(locks: [&Lock; 2], differences: &[Difference<'_>]) -> Option<Remark> {
-    let changed = BTreeSet::from_iter(differences.iter().map(|difference| difference.field.digest));
+    let changed =
+        SortedSet::from_iter(differences.iter().map(|difference| difference.field.digest));
     let [old, new] = locks.map(|lock| {
         let files = lock.objects.iter().filter(|object| object.is_file());
         let lines = files.flat_map(|file| file.fields.iter().map(move |line| (file, line)));
@@ -452,7 +453,7 @@ pub(super) fn unread([old, new]: [&Lock; 2]) -> Vec<Remark> {
     let key = |(file, digest): &(String, u64)| {
         (Path::new(file).file_name().map(ToOwned::to_owned), *digest)
     };
-    let known = BTreeSet::from_iter(old.unread.iter().map(key));
+    let known = SortedSet::from_iter(old.unread.iter().map(key));
 
     let mut remarks = Vec::new();
     let mut others = Vec::new();

@@ -1,10 +1,10 @@
 //! Single differences between two versions of the settings, and a model with them.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use hms_inputs::{InputError, Inputs, Texts};
 use hms_interop::source::Place;
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_scenario::{apply_overrides, value_of};
 use hms_stack::overrides::REPLICAS;
 use hms_stack::{Configuration, Value, document};
@@ -128,12 +128,12 @@ pub(super) fn of_remedy(model: &Inputs, remedy: &Remedy) -> Vec<Edit> {
 
 /// What differs between two stacks, unless the model has the new value already.
 pub(super) fn of_stack(model: &Inputs, old: Configuration, new: Configuration) -> Vec<Edit> {
-    fn by_key(stack: &Configuration) -> BTreeMap<(&Scope, &'static str), Value> {
+    fn by_key(stack: &Configuration) -> SortedMap<(&Scope, &'static str), Value> {
         stack.overrides.settings().map(|(scope, key, value)| ((scope, key), value)).collect()
     }
     let [in_model, before, after] = [model.stack(), &old, &new].map(by_key);
     let mut edits = Vec::new();
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     for (scope, key, _) in new.overrides.settings().chain(old.overrides.settings()) {
         let [in_model, before, after] =
             [&in_model, &before, &after].map(|all| all.get(&(scope, key)));
@@ -177,7 +177,7 @@ pub(super) fn of_scenario(model: &Inputs, old: &Lock, new: &Lock) -> Vec<Edit> {
     for (table, service, sides) in services.chain(loads) {
         let scope = Scope::Service(service.name.clone());
         let number = |key: &str| sides[1]?.get(key)?.parse().ok();
-        for key in BTreeSet::from_iter(sides.into_iter().flatten().flat_map(BTreeMap::keys)) {
+        for key in SortedSet::from_iter(sides.into_iter().flatten().flat_map(SortedMap::keys)) {
             let [before, after] = sides.map(|values| Some(values?.get(key)?.as_str()));
             if before == after || (after.is_none() && KEPT.contains(&key.as_str())) {
                 continue;

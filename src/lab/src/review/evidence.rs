@@ -1,6 +1,7 @@
 //! Keeps a review from stating as a fact what rests on an assumed or an unknown value.
 
 use hms_inputs::Inputs;
+use hms_machine::sorted::SortedSet;
 use hms_settings::System;
 use hms_trial::settings::Scope;
 
@@ -72,7 +73,8 @@ pub(super) fn set_aside(
         }
         Scope::Service(_) => edit.key == "gateways",
     };
-    for service in old.behind_unknown_proxy.symmetric_difference(&new.behind_unknown_proxy) {
+    let (before, after) = (&old.behind_unknown_proxy, &new.behind_unknown_proxy);
+    for service in SortedSet::from_iter(before.difference(after).chain(after.difference(before))) {
         let unknown = Vec::from_iter(
             edits.extract_if(.., |edit| edit.service() == Some(service) && is_of_ingress(edit)),
         );

@@ -1,10 +1,9 @@
 //! Judges changes: has them examined, finds the one that is to blame by leaving out one at a time,
 //! and says which of them no case has tested.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_inputs::Inputs;
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_study::outcomes::{
     Examination, Fault, Figure, Grid, Reach, Side, Suspicion, Table, Test, ranked,
 };
@@ -59,13 +58,13 @@ pub(super) struct Judgement<'g, 'a> {
     subject: Subject<'a>,
     examination: Examination<'g, 'a>,
     /// The sides with some of the open groups; `None` if they are not valid without the others.
-    partial: BTreeMap<Vec<usize>, Option<Side>>,
+    partial: SortedMap<Vec<usize>, Option<Side>>,
 }
 
 impl<'g, 'a> Judgement<'g, 'a> {
     pub(super) fn new(subject: Subject<'a>, examination: Examination<'g, 'a>) -> Self {
         let [before, after] = examination.sides.map(Some);
-        let partial = BTreeMap::from([(Vec::new(), before), (subject.open.to_vec(), after)]);
+        let partial = SortedMap::from([(Vec::new(), before), (subject.open.to_vec(), after)]);
         Judgement { subject, examination, partial }
     }
 
@@ -173,7 +172,7 @@ impl<'g, 'a> Judgement<'g, 'a> {
     /// whose faults were tried count as tested together. A change of capacity is tested alone.
     fn untested_groups(&mut self) -> Result<Vec<usize>, Error> {
         let sites = self.examination.sites();
-        let mut by_settings: BTreeMap<BTreeSet<String>, Vec<usize>> = BTreeMap::new();
+        let mut by_settings: SortedMap<SortedSet<String>, Vec<usize>> = SortedMap::new();
         for &group in self.subject.open {
             let service = self.subject.first_edit(group).service();
             let is_tried = sites
@@ -181,7 +180,7 @@ impl<'g, 'a> Judgement<'g, 'a> {
                 .any(|site| self.examination.grid.sites[*site].service.as_deref() == service);
             let settings = match self.subject.groups[group].policy() {
                 Some(policy) if is_tried => policy,
-                Some(_) | None => BTreeSet::from([self.subject.groups[group].change.id.clone()]),
+                Some(_) | None => SortedSet::from([self.subject.groups[group].change.id.clone()]),
             };
             by_settings.entry(settings).or_default().push(group);
         }
@@ -327,7 +326,7 @@ impl<'g, 'a> Judgement<'g, 'a> {
                 !is_external,
             )
         });
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         findings.retain(|finding| seen.insert((finding.accept.clone(), finding.harm)));
         findings
     }

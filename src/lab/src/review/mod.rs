@@ -34,7 +34,6 @@ mod routes;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -43,6 +42,7 @@ use hms_inputs::shell::quoted;
 pub use hms_interop::source::Place;
 use hms_machine::format::counted;
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedSet;
 use hms_study::cache::Cache;
 use hms_study::outcomes::{Examination, Grid, Reach, Table, Touch, note_on_missing_episodes};
 pub use hms_study::outcomes::{Fault, Figure};
@@ -203,7 +203,7 @@ fn review_proposal(
         trials = grid.trials;
         found
     };
-    let tried = BTreeSet::from_iter(cells.iter().filter_map(|cell| cell.service.as_ref()));
+    let tried = SortedSet::from_iter(cells.iter().filter_map(|cell| cell.service.as_ref()));
     let is_partial = !is_map && !cells.is_empty();
     let services_left_out =
         if is_partial { model.scenario().services.len() - tried.len() } else { 0 };

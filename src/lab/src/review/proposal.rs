@@ -4,7 +4,6 @@
 //! user's edits of the model stay. Each field that differs either has a part in a change of the
 //! model, or is listed as not modelled.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use hms_inputs::Inputs;
@@ -13,6 +12,7 @@ use hms_inputs::shell::quoted;
 use hms_interop::error::BadInput;
 use hms_interop::repository::origins::Origins;
 use hms_interop::scenario::stated;
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_stack::Configuration;
 use hms_study::outcomes::Touch;
 use hms_trial::settings::{Overrides, Scope, effective};
@@ -50,10 +50,10 @@ pub(super) struct Group {
 impl Group {
     /// Its topic and new values without the service, so that the same policy at two services
     /// compares equal. `None` unless all edits are policies: see [`Edit::is_policy`].
-    pub(super) fn policy(&self) -> Option<BTreeSet<String>> {
+    pub(super) fn policy(&self) -> Option<SortedSet<String>> {
         let changing = self.edits.iter().filter(|edit| edit.changes_value());
         let mut values =
-            BTreeSet::from_iter(changing.map(|edit| format!("{} {:?}", edit.key, edit.after)));
+            SortedSet::from_iter(changing.map(|edit| format!("{} {:?}", edit.key, edit.after)));
         values.insert(self.edits[0].topic().to_owned());
         self.edits.iter().all(Edit::is_policy).then_some(values)
     }
@@ -328,7 +328,7 @@ fn stack_to_replace(
 }
 
 fn groups(edits: Vec<Edit>) -> Vec<Group> {
-    let mut by_name: BTreeMap<String, Vec<Edit>> = BTreeMap::new();
+    let mut by_name: SortedMap<String, Vec<Edit>> = SortedMap::new();
     for edit in edits {
         let name = format!("{}.{}", edit.service().unwrap_or("all"), edit.topic());
         by_name.entry(name).or_default().push(edit);
@@ -343,7 +343,7 @@ fn describe(name: &str, edits: &[Edit]) -> Change {
     let values = edits.iter().map(|edit| {
         format!("{} {} {}\n", edit.scope, edit.key, edit.after.as_deref().unwrap_or_default())
     });
-    let digest = blake3::hash(String::from_iter(BTreeSet::from_iter(values)).as_bytes()).to_hex();
+    let digest = blake3::hash(String::from_iter(SortedSet::from_iter(values)).as_bytes()).to_hex();
     let name =
         name.replace(|sign: char| !sign.is_ascii_alphanumeric() && !"._-".contains(sign), "_");
     // Files state many defaults beside the value that matters.
@@ -361,7 +361,7 @@ fn describe(name: &str, edits: &[Edit]) -> Change {
     let text = if shown.iter().all(|edit| edit.scope == Scope::ALL_CALLS) {
         Vec::from_iter(texts).join(", ")
     } else {
-        listed(BTreeSet::from_iter(texts))
+        listed(SortedSet::from_iter(texts))
     };
     Change {
         id: format!("{name}-{}", &digest[..4]),

@@ -1,10 +1,10 @@
 //! A review as a table, as Markdown and as JSON.
 
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use hms_interop::source::Place;
 use hms_machine::format::counted;
+use hms_machine::sorted::SortedSet;
 use hms_results::markdown::{code, plain};
 use hms_study::outcomes::Fault;
 
@@ -76,7 +76,7 @@ impl Review {
     /// The kinds of fault that affect a single service.
     pub fn columns(&self) -> Vec<Fault> {
         let of_services = self.shown_cells().filter(|cell| cell.service.is_some());
-        Vec::from_iter(BTreeSet::from_iter(of_services.map(|cell| cell.fault)))
+        Vec::from_iter(SortedSet::from_iter(of_services.map(|cell| cell.fault)))
     }
 
     /// What the figures of the matrix are, and those of the whole system.

@@ -1,7 +1,7 @@
 //! Recognizes the routes that only give some requests of another route their own timeout or
 //! retries. An export writes such copies, and they send no request anywhere else.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::edits::Edit;
 use crate::import::lock::{Field, Format, Lock, Object};
@@ -16,7 +16,7 @@ const CONDITIONS: [&str; 4] = [".method", ".uri", ".path", ".sourceLabels"];
 const COPY: &str = ", copy ";
 
 /// Keys with the digests of their values.
-type Values = BTreeSet<(String, u64)>;
+type Values = SortedSet<(String, u64)>;
 
 #[derive(Default)]
 struct Route {
@@ -50,7 +50,7 @@ fn is_copy(routes: &[&Route]) -> bool {
 /// Numbers the routes without their copies, so that a new copy moves no other route.
 pub(super) fn renumber(lock: &mut Lock) {
     for object in &mut lock.objects {
-        let mut routes: BTreeMap<usize, Route> = BTreeMap::new();
+        let mut routes: SortedMap<usize, Route> = SortedMap::new();
         for field in &object.fields {
             let Some((_, position, rest)) = split(field) else { continue };
             let route = routes.entry(position).or_default();
@@ -61,7 +61,7 @@ pub(super) fn renumber(lock: &mut Lock) {
             }
         }
         let in_order = Vec::from_iter(routes.values());
-        let mut labels = BTreeMap::new();
+        let mut labels = SortedMap::new();
         let mut originals = 0;
         for (at, (position, route)) in routes.iter().enumerate() {
             if is_copy(&in_order[at..]) {

@@ -5,13 +5,13 @@
 
 mod stated;
 
-use std::collections::BTreeMap;
 use std::io;
 use std::os::unix::net::UnixStream;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hms_machine::Duration;
+use hms_machine::sorted::SortedMap;
 use thiserror::Error;
 use tokio::sync::oneshot;
 
@@ -69,7 +69,7 @@ struct Agent {
 #[derive(Default)]
 struct Pending {
     tokens: u64,
-    results: BTreeMap<u64, oneshot::Sender<Option<Blob>>>,
+    results: SortedMap<u64, oneshot::Sender<Option<Blob>>>,
     /// CPU time that has been charged.
     cpu: Duration,
 }

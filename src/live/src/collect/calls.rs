@@ -1,8 +1,7 @@
 //! Follows each call across the records of its nodes, counts how it ended, and finds who is to
 //! blame.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, CallOutcome, Duration, Instant, NodeId, Reason, ServiceId};
 use hms_sim::world::{Blame, Ended, Ending, Flow, Recorder, ServiceTally, Stage};
 
@@ -10,7 +9,7 @@ use super::Collector;
 use crate::observation::{AttemptId, CallStep, Source};
 
 /// The calls in progress, by node and number.
-pub(super) type Calls = BTreeMap<(NodeId, u64), Call>;
+pub(super) type Calls = SortedMap<(NodeId, u64), Call>;
 
 pub(super) struct Call {
     service: ServiceId,
@@ -19,7 +18,7 @@ pub(super) struct Call {
     /// Of its last attempt.
     blame: Option<Blame>,
     /// What has happened to its attempts on other nodes, by ordinal.
-    attempts: BTreeMap<u32, Elsewhere>,
+    attempts: SortedMap<u32, Elsewhere>,
     /// Ordinals of the attempts that it no longer waits for.
     ended: Vec<u32>,
 }
@@ -53,7 +52,7 @@ impl Collector<'_> {
                     source,
                     started: self.now,
                     blame: None,
-                    attempts: BTreeMap::new(),
+                    attempts: SortedMap::new(),
                     ended: Vec::new(),
                 };
                 if let Some(tally) = began.tally(&mut self.recorder) {
@@ -189,7 +188,7 @@ impl Collector<'_> {
 
     /// The callers on a host that was killed wait for nothing any more.
     pub(super) fn withdraw_calls(&mut self, node: NodeId) {
-        for (_, call) in self.calls.extract_if((node, 0)..=(node, u64::MAX), |_, _| true) {
+        for (_, call) in self.calls.remove_if(|(caller, _), _| *caller == node) {
             if let Source::Request(_) = call.source {
                 self.recorder.request_log.withdraw(Flow::Service(call.service), call.started);
             }

@@ -4,11 +4,11 @@
 mod calls;
 mod truth;
 
-use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::sync::Arc;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Component, Duration, Exit, Instant, NodeId, Record};
 use hms_sim::cluster::storage::Entries;
 use hms_sim::faults::FaultId;
@@ -49,7 +49,7 @@ struct Collector<'a> {
     recorder: Recorder,
     truth: Truth,
     calls: Calls,
-    ledgers: BTreeMap<AgentId, Ledger>,
+    ledgers: SortedMap<AgentId, Ledger>,
     spent: Totals,
     measurements: Measurements,
 }
@@ -77,7 +77,7 @@ pub(crate) fn collect(
         recorder: Recorder::new(Detail::Changes, scenario),
         truth: Truth::new(setup),
         calls: Calls::default(),
-        ledgers: BTreeMap::new(),
+        ledgers: SortedMap::new(),
         spent: Totals::default(),
         measurements: Measurements::new(scenario),
     };

@@ -1,8 +1,7 @@
 //! What really was the case at an instant of the run: which hosts and processes ran, and which
 //! links were cut.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{AgentId, Instant, NodeId, Reason};
 use hms_sim::network::Network;
 use hms_sim::world::Gauges;
@@ -11,7 +10,7 @@ use crate::spec::Setup;
 
 pub(super) struct Truth {
     pub(super) nodes: Vec<NodeState>,
-    pub(super) instances: BTreeMap<(AgentId, NodeId), Instance>,
+    pub(super) instances: SortedMap<(AgentId, NodeId), Instance>,
     pub(super) network: Network,
     hosts: usize,
 }
@@ -44,7 +43,7 @@ impl Truth {
         let nodes = vec![NodeState::default(); setup.topology.nodes()];
         Truth {
             nodes,
-            instances: BTreeMap::new(),
+            instances: SortedMap::new(),
             network: setup.network(),
             hosts: setup.topology.hosts(),
         }
@@ -59,7 +58,8 @@ impl Truth {
         let state = &mut self.nodes[node.index()];
         *state = NodeState { paused: state.paused, ..NodeState::default() };
         self.instances
-            .extract_if(.., |(_, host), _| *host == node)
+            .remove_if(|(_, host), _| *host == node)
+            .into_iter()
             .map(|((agent, _), _)| agent)
             .collect()
     }
@@ -78,7 +78,7 @@ impl Truth {
     }
 
     pub(super) fn gauges(&self) -> Gauges {
-        let ready: BTreeSet<_> = self
+        let ready: SortedSet<_> = self
             .instances
             .iter()
             .filter(|(_, instance)| instance.ready)

@@ -17,12 +17,13 @@ mod state;
 mod store;
 mod transport;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Boot, Duration, Input, Instant, Machine, NodeId, NodeRandom};
 use hms_sim::cluster::clock::Clock;
 use hms_sim::network::Network;
@@ -84,8 +85,8 @@ struct Driver {
     /// Inputs that arose while another was handled.
     inputs: VecDeque<Input<StackMessage>>,
     /// For the ended requests among the inputs: how long they went without a worker.
-    without_worker: BTreeMap<u64, Duration>,
-    timers: BTreeMap<TimerKey, Timer>,
+    without_worker: SortedMap<u64, Duration>,
+    timers: SortedMap<TimerKey, Timer>,
     /// The last number given to a timer, call, request or process. It begins with the time of the
     /// boot, so that no life repeats one.
     serial: u64,
@@ -94,9 +95,9 @@ struct Driver {
     network: Network,
     disk: Disk,
     store: Store,
-    slots: BTreeMap<AgentId, Slot>,
-    processes: BTreeMap<AgentId, Process>,
-    calls: BTreeMap<u64, calls::Open>,
+    slots: SortedMap<AgentId, Slot>,
+    processes: SortedMap<AgentId, Process>,
+    calls: SortedMap<u64, calls::Open>,
     clients: Option<clients::Clients>,
     usage: Usage,
     /// Time and CPU time of the last report.
@@ -149,12 +150,12 @@ pub(crate) async fn serve(
         disk: Disk::open(disk, id, Arc::clone(&setup), clock, events.clone())?,
         spec: RunSpec { stack: String::new(), ..spec },
         inputs: VecDeque::from([Input::Booted]),
-        without_worker: BTreeMap::new(),
-        timers: BTreeMap::new(),
+        without_worker: SortedMap::new(),
+        timers: SortedMap::new(),
         serial: booted.as_nanos(),
-        slots: BTreeMap::new(),
-        processes: BTreeMap::new(),
-        calls: BTreeMap::new(),
+        slots: SortedMap::new(),
+        processes: SortedMap::new(),
+        calls: SortedMap::new(),
         clients: None,
         usage: Usage::default(),
         reported: (now, process_cpu()),
@@ -237,8 +238,7 @@ impl Driver {
     fn catch_up(&mut self) -> Instant {
         self.feed_waiting();
         let now = self.now();
-        while let Some(first) = self.timers.first_entry().filter(|first| first.key().0 <= now) {
-            let ((at, _), timer) = first.remove_entry();
+        while let Some(((at, _), timer)) = self.timers.pop_first_if(|(at, _)| *at <= now) {
             self.fire(at, timer);
             self.feed_waiting();
         }

@@ -1,8 +1,7 @@
 //! Journal entries: written to the local disk, shipped to state replicas, and acknowledged when
 //! enough of them have confirmed.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentEvent, AgentId, Component, Duration, Instant, NodeId, Replication};
 use hms_scenario::model::Sync;
 use serde::{Deserialize, Serialize};
@@ -43,8 +42,8 @@ pub(super) struct Unconfirmed {
 /// What a process has shipped, and what waits for that.
 #[derive(Default)]
 pub(super) struct ReplicationProgress {
-    confirmed: BTreeMap<NodeId, usize>,
-    under_way: BTreeMap<NodeId, Instant>,
+    confirmed: SortedMap<NodeId, usize>,
+    under_way: SortedMap<NodeId, Instant>,
     waiting: Vec<Unconfirmed>,
     timer_set: bool,
 }

@@ -1,8 +1,9 @@
 //! Requests and probes for local agents: admission by the stack, the bounded queue, and the
 //! response.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{
     AgentEvent, AgentId, CallOutcome, Duration, Effect, Input, Instant, Origin, Priority, Probe,
     Reason, RequestId,
@@ -60,7 +61,7 @@ pub(super) struct Jobs {
     /// See [`hms_machine::Context::set_time_needed`].
     time_needed: Duration,
     /// Those that the process has.
-    pub(super) busy: BTreeMap<u64, Job>,
+    pub(super) busy: SortedMap<u64, Job>,
     /// How many of these have released their workers.
     released: usize,
     pub(super) succeeded: u64,

@@ -1,8 +1,7 @@
 //! The state of an agent at its start, from the local disk or from state replicas, and its
 //! checkpoints.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentEvent, AgentId, Duration, Exit, NodeId, StateReplicas, StateSource};
 
 use super::Driver;
@@ -24,7 +23,7 @@ const OTHERS_WAIT: Duration = Duration::from_millis(200);
 /// A start that waits for state replicas.
 pub(super) struct Fetching {
     replicas: StateReplicas,
-    offers: BTreeMap<NodeId, Option<Piece>>,
+    offers: SortedMap<NodeId, Option<Piece>>,
 }
 
 impl Fetching {
@@ -53,7 +52,7 @@ impl Driver {
                 process.socket.send(&ToAgent::Load { snapshot: None, entries: Vec::new() })
             }
             StateSource::Replica(replicas) => {
-                process.phase = Phase::Fetching(Fetching { replicas, offers: BTreeMap::new() });
+                process.phase = Phase::Fetching(Fetching { replicas, offers: SortedMap::new() });
                 self.fetch_overdue(agent, 0);
             }
             StateSource::Local | StateSource::Truncated | StateSource::Previous => {

@@ -3,10 +3,10 @@
 //! The disk is one file to which changes are appended. A boot replays it, and cuts off a change
 //! that was half written.
 
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Instant, Machine};
 use hms_stack::Node;
 use serde::{Deserialize, Serialize};
@@ -66,8 +66,8 @@ pub(super) struct Journal {
 
 #[derive(Default)]
 pub(super) struct Store {
-    pub(super) journals: BTreeMap<(AgentId, Side), Journal>,
-    promises: BTreeMap<AgentId, Term>,
+    pub(super) journals: SortedMap<(AgentId, Side), Journal>,
+    promises: SortedMap<AgentId, Term>,
 }
 
 /// What a state replica does with a shipment.

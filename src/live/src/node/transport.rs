@@ -1,13 +1,13 @@
 //! UDP and TCP on the loopback interface. Nothing is decoded that does not begin with the secret of
 //! the run.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::net::{self, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
 use hms_machine::NodeId;
+use hms_machine::sorted::SortedMap;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
@@ -28,7 +28,7 @@ pub(super) struct Transport {
     udp: net::UdpSocket,
     secret: Secret,
     ports: Vec<Ports>,
-    connections: BTreeMap<NodeId, mpsc::Sender<Vec<u8>>>,
+    connections: SortedMap<NodeId, mpsc::Sender<Vec<u8>>>,
 }
 
 impl Transport {
@@ -47,7 +47,7 @@ impl Transport {
             events.clone(),
         ));
         tokio::spawn(accept(TcpListener::from_std(tcp)?, secret, events.clone()));
-        Ok(Transport { udp, secret, ports, connections: BTreeMap::new() })
+        Ok(Transport { udp, secret, ports, connections: SortedMap::new() })
     }
 
     /// What cannot be sent is lost, as on any network.

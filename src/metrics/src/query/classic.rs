@@ -1,9 +1,8 @@
 //! Quantiles of histograms that were collected as counts of buckets, with a label `le`, as most
 //! exporters have them.
 
-use std::collections::BTreeMap;
-
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 
 use super::error::Wrong;
 use super::value::{Row, Value};
@@ -11,7 +10,7 @@ use crate::Labels;
 
 /// One row for each histogram, from the rows of its buckets.
 pub(super) fn quantiles(q: f64, rows: Vec<Row>, at: usize) -> Result<Vec<Row>, Wrong> {
-    let mut histograms: BTreeMap<Labels, Vec<(f64, Vec<Value>)>> = BTreeMap::new();
+    let mut histograms: SortedMap<Labels, Vec<(f64, Vec<Value>)>> = SortedMap::new();
     for row in rows {
         let Ok(limit) = row.labels.get("le").parse::<f64>() else {
             let message = "expected histograms, found numbers: use quantile or \

@@ -1,9 +1,9 @@
 //! Answers queries, part by part, for all times at once.
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
 
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, Instant};
 
 use super::classic;
@@ -175,7 +175,7 @@ fn gather(
             "expected numbers, found histograms: use sum, or histogram_quantile(0.99, …) first",
         ));
     }
-    let mut groups: BTreeMap<(String, Labels), Vec<Row>> = BTreeMap::new();
+    let mut groups: SortedMap<(String, Labels), Vec<Row>> = SortedMap::new();
     for row in rows {
         let labels = match grouping {
             Grouping::By(names) => row.labels.keep(|label| names.iter().any(|name| name == label)),
@@ -291,7 +291,7 @@ fn compute(operator: Operator, operands: (Answer, Answer), at: usize) -> Result<
             Some(if matches!(operator, Operator::Keep(_)) { value } else { result })
         })?,
         (Answer::Rows(left), Answer::Rows(right)) => {
-            let mut others: BTreeMap<Labels, Vec<Value>> = BTreeMap::new();
+            let mut others: SortedMap<Labels, Vec<Value>> = SortedMap::new();
             for row in each(right, at, |_, value| Some(value))? {
                 if others.contains_key(&row.labels) {
                     let labels = row.labels;

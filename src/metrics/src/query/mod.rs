@@ -39,8 +39,7 @@ mod token;
 mod tree;
 mod value;
 
-use std::collections::BTreeSet;
-
+use hms_machine::sorted::SortedSet;
 use hms_machine::{Duration, Instant};
 
 use crate::{Labels, Store};
@@ -159,7 +158,7 @@ impl Query {
                 histogram_avg(…) or histogram_count(…)";
             return Err(Wrong::new(self.root.at, message).within(&self.text));
         }
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         if let Some(Row { name, labels, .. }) =
             rows.iter().find(|row| !seen.insert((&row.name, &row.labels)))
         {

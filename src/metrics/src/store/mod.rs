@@ -26,9 +26,9 @@ pub(crate) mod series;
 mod tests;
 pub(crate) mod track;
 
-use std::collections::BTreeMap;
 use std::fmt;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, Instant};
 
 use crate::histogram::usual_limits;
@@ -194,12 +194,12 @@ pub struct Store {
     settings: Settings,
     now: Instant,
     next: u64,
-    ids: BTreeMap<Key, SeriesId>,
-    series: BTreeMap<SeriesId, Series>,
+    ids: SortedMap<Key, SeriesId>,
+    series: SortedMap<SeriesId, Series>,
     journal: Option<Journal>,
     /// The limits with which histograms are exported, by name. The collector brings them in each
     /// round, so they are not saved.
-    limits: BTreeMap<String, Vec<f64>>,
+    limits: SortedMap<String, Vec<f64>>,
 }
 
 impl Store {
@@ -209,7 +209,7 @@ impl Store {
     /// [`StoreError::Settings`].
     pub fn new(settings: Settings) -> Result<Self, StoreError> {
         settings.check()?;
-        let (ids, series) = (BTreeMap::new(), BTreeMap::new());
+        let (ids, series) = (SortedMap::new(), SortedMap::new());
         Ok(Store {
             settings,
             now: Instant::ZERO,
@@ -217,7 +217,7 @@ impl Store {
             ids,
             series,
             journal: None,
-            limits: BTreeMap::new(),
+            limits: SortedMap::new(),
         })
     }
 
@@ -410,7 +410,7 @@ pub fn unpack(bytes: &[u8]) -> Option<Vec<(Instant, f64)>> {
 
 /// The series, if it takes something of this time.
 fn open<'a>(
-    series: &'a mut BTreeMap<SeriesId, Series>,
+    series: &'a mut SortedMap<SeriesId, Series>,
     settings: &Settings,
     now: Instant,
     id: SeriesId,

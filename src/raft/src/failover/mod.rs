@@ -8,8 +8,7 @@
 
 mod timer;
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Distribution, Duration, Instant, NodeId, Purpose, Seed, Streams};
 
 use crate::configuration::Configuration;
@@ -124,7 +123,7 @@ struct World<'a> {
     silent_until: Vec<Instant>,
     /// When each disk has finished all writes.
     disk_free: Vec<Instant>,
-    coming: BTreeMap<(Instant, u64), Arrival>,
+    coming: SortedMap<(Instant, u64), Arrival>,
     begun: u64,
 }
 
@@ -160,7 +159,7 @@ impl<'a> World<'a> {
             timers: ids().map(start_timer).collect(),
             silent_until: vec![Instant::ZERO; site.disks.len()],
             disk_free: vec![Instant::ZERO; site.disks.len()],
-            coming: BTreeMap::new(),
+            coming: SortedMap::new(),
             begun: 0,
         })
     }

@@ -1,8 +1,7 @@
 //! Elections (Raft §5.2, §5.4.1), with pre-vote and loyalty to a leader that works (thesis §4.2.3,
 //! §9.6).
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, NodeId};
 
 use super::{ELECTION, Effect, Raft, State};
@@ -83,7 +82,7 @@ impl<C: Command> Raft<C> {
     /// Asks whether it would win. The term stays, so a server that is cut off cannot disrupt the
     /// group when it returns (thesis §9.6).
     fn become_pre_candidate(&mut self) {
-        self.state = State::PreCandidate(BTreeMap::new());
+        self.state = State::PreCandidate(SortedMap::new());
         self.request_votes(Campaign::Trial);
     }
 
@@ -92,7 +91,7 @@ impl<C: Command> Raft<C> {
         self.ballot.term = self.ballot.term.next();
         self.ballot.vote = Some(self.id);
         self.incoming = None;
-        self.state = State::Candidate(BTreeMap::new());
+        self.state = State::Candidate(SortedMap::new());
         self.request_votes(campaign);
     }
 

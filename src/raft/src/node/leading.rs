@@ -1,8 +1,9 @@
 //! What a leader does: entries to the followers, commits, heartbeats, handover (Raft §5.3, §5.4.2;
 //! thesis §3.10, §6.2).
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Instant, NodeId};
 
 use super::peer::{Flow, Peer};
@@ -18,7 +19,7 @@ const ROUNDS_MAX: usize = 1000;
 /// What a leader knows.
 #[derive(Clone, Debug)]
 pub(super) struct LeaderState {
-    pub(super) peers: BTreeMap<NodeId, Peer>,
+    pub(super) peers: SortedMap<NodeId, Peer>,
     sessions: u64,
     /// The leader's first entry. Before it is committed, the leader does not know what is.
     pub(super) first: Index,
@@ -54,7 +55,7 @@ impl<C: Command> Raft<C> {
     pub(super) fn become_leader(&mut self) {
         self.leader = Some(self.id);
         self.state = State::Leader(Box::new(LeaderState {
-            peers: BTreeMap::new(),
+            peers: SortedMap::new(),
             sessions: 0,
             first: self.log.last().index.next(),
             uncommitted: 0,

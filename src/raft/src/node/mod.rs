@@ -10,9 +10,10 @@ mod relay;
 mod rules;
 mod writes;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Instant, NodeId, Purpose, Streams};
 
 use crate::configuration::{ChangeError, Configuration};
@@ -113,8 +114,8 @@ pub enum Role {
 #[derive(Clone, Debug)]
 enum State {
     Follower,
-    PreCandidate(BTreeMap<NodeId, bool>),
-    Candidate(BTreeMap<NodeId, bool>),
+    PreCandidate(SortedMap<NodeId, bool>),
+    Candidate(SortedMap<NodeId, bool>),
     Leader(Box<LeaderState>),
 }
 

@@ -5,8 +5,7 @@
 //! ([`Settings::relays`](crate::Settings::relays)) one server in between is enough: what goes to a
 //! server that has been silent also goes through others, which pass it on once.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Instant, NodeId};
 
 use super::{Effect, Raft};
@@ -20,7 +19,7 @@ const SILENCE: u64 = 3;
 const RELAYS_MAX: usize = 2;
 
 /// When each server was heard last over its own link.
-pub(super) type Heard = BTreeMap<NodeId, Instant>;
+pub(super) type Heard = SortedMap<NodeId, Instant>;
 
 impl<C: Command> Raft<C> {
     /// Records that a link works. Returns the message that another server relayed to this one, or

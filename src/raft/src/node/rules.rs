@@ -4,8 +4,7 @@
 //! return before it is a [`Mutant`]: a known way to get that rule wrong, which tests switch on and
 //! a product build compiles away. No other file of a server knows of mutants.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Instant, NodeId};
 
 use super::peer::{Flow, Peer};
@@ -173,7 +172,7 @@ impl Rules {
     pub(super) fn tally_votes(
         self,
         configuration: &Configuration,
-        votes: &BTreeMap<NodeId, bool>,
+        votes: &SortedMap<NodeId, bool>,
     ) -> Tally {
         let vote = |id: NodeId| votes.get(&id).copied();
         if self.is(Mutant::JointElectsByIncoming) {

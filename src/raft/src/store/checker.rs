@@ -1,8 +1,9 @@
 //! The store's promises, checked by someone who sees all servers and clients. For tests.
 
-use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
+
+use hms_machine::sorted::SortedMap;
 
 use super::Store;
 use super::request::{Command, Outcome, Rejection, Reply, Request, SessionId, Token};
@@ -69,9 +70,9 @@ pub enum Breach {
 #[derive(Clone, Debug, Default)]
 pub struct Checker {
     breach: Option<Breach>,
-    states: BTreeMap<Index, u64>,
-    done: BTreeMap<(SessionId, u64), (Index, Arc<Outcome>)>,
-    tokens: BTreeMap<String, Token>,
+    states: SortedMap<Index, u64>,
+    done: SortedMap<(SessionId, u64), (Index, Arc<Outcome>)>,
+    tokens: SortedMap<String, Token>,
 }
 
 impl Checker {

@@ -1,8 +1,8 @@
 //! The client's side of a session.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{Duration, Instant};
 
 use super::request::{
@@ -25,8 +25,8 @@ pub struct Client {
     /// All requests up to this one have an answer.
     answered: u64,
     /// Later ones that have an answer.
-    ahead: BTreeSet<u64>,
-    open: BTreeMap<u64, (Instant, Arc<Action>)>,
+    ahead: SortedSet<u64>,
+    open: SortedMap<u64, (Instant, Arc<Action>)>,
     sure_until: Instant,
 }
 
@@ -40,8 +40,8 @@ impl Client {
             session: None,
             last: 0,
             answered: 0,
-            ahead: BTreeSet::new(),
-            open: BTreeMap::new(),
+            ahead: SortedSet::new(),
+            open: SortedMap::new(),
             sure_until: Instant::ZERO,
         }
     }

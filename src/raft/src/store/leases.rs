@@ -1,8 +1,9 @@
 //! Sessions, leases and locks: how they begin, and how they end.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use hms_machine::Duration;
+use hms_machine::sorted::SortedSet;
 
 use super::changes::News;
 use super::request::{Answer, Holder, LeaseId, Outcome, Rejection, SessionId, Token};
@@ -20,7 +21,7 @@ impl Store {
         let until = self.time.saturating_add(ttl);
         self.leases.insert(
             lease,
-            Lease { session, ttl, until, keys: BTreeSet::new(), locks: BTreeSet::new() },
+            Lease { session, ttl, until, keys: SortedSet::new(), locks: SortedSet::new() },
         );
         self.ends.insert((until, lease));
         self.bytes += PLACE;
@@ -54,14 +55,14 @@ impl Store {
     /// Ends leases, and with the lease of a session the session. Their locks pass on only after all
     /// of them have ended, so that none of them gets a lock from another.
     pub(super) fn end(&mut self, leases: &[LeaseId]) {
-        let mut ended: BTreeSet<LeaseId> = leases.iter().copied().collect();
+        let mut ended: SortedSet<LeaseId> = leases.iter().copied().collect();
         for lease in leases {
             if let Some(state) = self.sessions.remove(&SessionId(lease.0)) {
                 self.bytes -= state.answers.values().map(|answer| size(answer)).sum::<u64>();
                 ended.extend(state.leases);
             }
         }
-        let (mut keys, mut locks) = (BTreeSet::new(), BTreeSet::new());
+        let (mut keys, mut locks) = (SortedSet::new(), SortedSet::new());
         for id in &ended {
             let Some(lease) = self.leases.remove(id) else { continue };
             self.ends.remove(&(lease.until, *id));

@@ -36,9 +36,10 @@ pub mod registry;
 mod request;
 mod wire;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{Duration, Instant};
 
 pub use changes::{Event, Missed, News, Watch};
@@ -71,24 +72,24 @@ pub struct Store {
     last_token: u64,
     /// What the limit of bytes counts.
     bytes: u64,
-    items: BTreeMap<String, Item>,
-    sessions: BTreeMap<SessionId, Session>,
-    leases: BTreeMap<LeaseId, Lease>,
+    items: SortedMap<String, Item>,
+    sessions: SortedMap<SessionId, Session>,
+    leases: SortedMap<LeaseId, Lease>,
     /// When each lease ends.
-    ends: BTreeSet<(Instant, LeaseId)>,
-    locks: BTreeMap<String, Lock>,
+    ends: SortedSet<(Instant, LeaseId)>,
+    locks: SortedMap<String, Lock>,
     /// By the common beginning of keys: the limit, and what they take.
-    quotas: BTreeMap<String, (Quota, Quota)>,
+    quotas: SortedMap<String, (Quota, Quota)>,
     events: VecDeque<Event>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Session {
     client: ClientId,
-    leases: BTreeSet<LeaseId>,
+    leases: SortedSet<LeaseId>,
     /// The client has all answers up to this request.
     answered: u64,
-    answers: BTreeMap<u64, Arc<Outcome>>,
+    answers: SortedMap<u64, Arc<Outcome>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -96,9 +97,9 @@ struct Lease {
     session: SessionId,
     ttl: Duration,
     until: Instant,
-    keys: BTreeSet<String>,
+    keys: SortedSet<String>,
     /// Locks that it has or waits for.
-    locks: BTreeSet<String>,
+    locks: SortedSet<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -130,12 +131,12 @@ impl Store {
             last_lease: 0,
             last_token: 0,
             bytes: 0,
-            items: BTreeMap::new(),
-            sessions: BTreeMap::new(),
-            leases: BTreeMap::new(),
-            ends: BTreeSet::new(),
-            locks: BTreeMap::new(),
-            quotas: BTreeMap::new(),
+            items: SortedMap::new(),
+            sessions: SortedMap::new(),
+            leases: SortedMap::new(),
+            ends: SortedSet::new(),
+            locks: SortedMap::new(),
+            quotas: SortedMap::new(),
             events: VecDeque::new(),
         }
     }
@@ -243,7 +244,7 @@ impl Store {
         self.last_lease += 1;
         let session = SessionId(self.last_lease);
         let state =
-            Session { client, leases: BTreeSet::new(), answered: 0, answers: BTreeMap::new() };
+            Session { client, leases: SortedSet::new(), answered: 0, answers: SortedMap::new() };
         self.sessions.insert(session, state);
         let ttl = self.begin_lease(session, session.lease(), ttl);
         Ok(Answer::Opened { session, ttl })
@@ -264,10 +265,8 @@ impl Store {
         let Some(state) = self.sessions.get_mut(&session) else {
             return rejected(Rejection::NoSession { session });
         };
-        while let Some(oldest) =
-            state.answers.first_entry().filter(|oldest| *oldest.key() <= answered)
-        {
-            self.bytes -= size(&oldest.remove());
+        while let Some((_, oldest)) = state.answers.pop_first_if(|number| *number <= answered) {
+            self.bytes -= size(&oldest);
         }
         state.answered = state.answered.max(answered);
         if let Some(known) = state.answers.get(&number) {

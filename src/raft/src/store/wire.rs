@@ -3,9 +3,10 @@
 //!
 //! The format is released, so postcard, whose lengths have a variable width, cannot replace it.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{Duration, Instant};
 
 /// What can be written to bytes and read back.
@@ -206,10 +207,10 @@ macro_rules! collections {
 collections! {
     Vec<T>, T, [T: Wire];
     VecDeque<T>, T, [T: Wire];
-    BTreeSet<T>, T, [T: Wire + Ord];
+    SortedSet<T>, T, [T: Wire + Ord];
 }
 
-impl<K: Wire + Ord, V: Wire> Wire for BTreeMap<K, V> {
+impl<K: Wire + Ord, V: Wire> Wire for SortedMap<K, V> {
     fn put(&self, out: &mut Vec<u8>) {
         (self.len() as u64).put(out);
         for (key, value) in self {

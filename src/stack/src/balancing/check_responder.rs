@@ -4,8 +4,7 @@
 //! A check is refused at once if no process listens. Otherwise the process itself is asked, so one
 //! that hangs gives no response, and a busy one a late response.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentEvent, AgentId, Instant, NodeId, Probe};
 
 /// Checks that wait for one process, at most: the backlog of a listening socket (`SOMAXCONN` of
@@ -17,7 +16,7 @@ const DRIFT_MAX: f64 = 0.01;
 
 /// For each local replica that listens, the checks that wait for its response, oldest first.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct CheckResponder(BTreeMap<AgentId, Vec<Check>>);
+pub(crate) struct CheckResponder(SortedMap<AgentId, Vec<Check>>);
 
 #[derive(Clone, Copy, Debug)]
 struct Check {

@@ -4,8 +4,9 @@
 //! lease. The replicas of a node that has been silent for the grace period leave the endpoints.
 //! There is no control plane in between: nodes publish to the callers directly.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
+use hms_machine::sorted::SortedSet;
 use hms_machine::{AgentId, Duration, Instant, NodeId};
 
 use crate::tunables::{Conflict, hours, mins, ms, parameters, secs};
@@ -54,7 +55,7 @@ pub struct Endpoints {
     published: Vec<AgentId>,
     /// Replicas that have not been ready since the cluster was set up. They are published without
     /// the delay.
-    setting_up: BTreeSet<AgentId>,
+    setting_up: SortedSet<AgentId>,
     /// `None` on a node that hosts no replicas.
     report_at: Option<Instant>,
     reports: u64,
@@ -78,7 +79,7 @@ impl Endpoints {
             configuration,
             delayed: VecDeque::new(),
             published: Vec::new(),
-            setting_up: BTreeSet::new(),
+            setting_up: SortedSet::new(),
             report_at: None,
             reports: 0,
             last_reports: vec![LastReport { at: now, number: (0, 0), silent: false }; hosts],
@@ -87,7 +88,7 @@ impl Endpoints {
     }
 
     /// The node begins to report. `setting_up`: its replicas, if the cluster is being set up.
-    pub fn begin(&mut self, setting_up: BTreeSet<AgentId>, now: Instant) {
+    pub fn begin(&mut self, setting_up: SortedSet<AgentId>, now: Instant) {
         self.setting_up = setting_up;
         self.report_at = Some(now);
     }

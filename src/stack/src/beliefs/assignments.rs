@@ -7,9 +7,9 @@
 //! is commutative, associative and idempotent, so copies agree once they have met, in any order.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{AgentId, Bytes, Directory, Membership, NodeId};
 
 use super::registry::{Change, Registry};
@@ -35,7 +35,7 @@ pub(crate) struct Assignment {
 /// The moves that a node knows of, and the registry of hosts, which spreads with them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Moves {
-    agents: BTreeMap<AgentId, Assignment>,
+    agents: SortedMap<AgentId, Assignment>,
     registry: Registry,
 }
 
@@ -184,7 +184,7 @@ impl Assignments {
     }
 
     /// The agents of which `node` is to have a process, in order.
-    pub(crate) fn processes_of(&self, node: NodeId) -> BTreeSet<AgentId> {
+    pub(crate) fn processes_of(&self, node: NodeId) -> SortedSet<AgentId> {
         let candidates = self.slots_of(node).iter().chain(self.directory.pods().keys());
         candidates.copied().filter(|agent| self.runs_on(*agent, node)).collect()
     }
@@ -222,7 +222,7 @@ impl Assignments {
         if self.moves.covers(moves) {
             return Vec::new();
         }
-        let before: BTreeMap<_, _> =
+        let before: SortedMap<_, _> =
             moves.agents.keys().map(|agent| (*agent, self.node_of(*agent))).collect();
         let changed = Arc::make_mut(&mut self.moves).merge(moves);
         self.digest = self.moves.digest();
@@ -259,7 +259,7 @@ mod tests {
         let digest = |agent| {
             Moves::of([Change { agent: AgentId(agent), epoch: 1, node: NodeId(2) }]).digest()
         };
-        let digests: std::collections::BTreeSet<_> = (0..1000).map(digest).collect();
+        let digests: hms_machine::sorted::SortedSet<_> = (0..1000).map(digest).collect();
         assert_eq!(digests.len(), 1000);
     }
 

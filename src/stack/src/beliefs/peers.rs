@@ -6,9 +6,9 @@
 //! as healthy, because otherwise no first call could be made. The numbers of suspected nodes and
 //! ready agents are kept up to date, so that a large cluster need not be counted each time.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hms_machine::sorted::SortedSet;
 use hms_machine::{AgentId, Directory, Instant, Membership, NodeId, ServiceId};
 
 use super::assignments::{Assignments, exists};
@@ -40,7 +40,7 @@ pub(crate) struct Peers {
     /// Suspected nodes and all nodes by zone, of the members.
     zones: Vec<Count>,
     /// Agents that work, but that callers on several nodes have given up for now.
-    avoided: BTreeSet<AgentId>,
+    avoided: SortedSet<AgentId>,
     /// Stateless agents that were moved, and the old hosts that still report them as ready.
     old_hosts: VecMap<AgentId, NodeId>,
     /// Agents whose hung processes are kept, and where.
@@ -127,7 +127,7 @@ impl Peers {
                 .collect(),
             standings,
             zones,
-            avoided: BTreeSet::new(),
+            avoided: SortedSet::new(),
             old_hosts: VecMap::new(),
             hung: VecMap::new(),
             crashes: VecMap::new(),
@@ -375,12 +375,12 @@ impl Peers {
     }
 
     /// Callers are to prefer others to these agents, and to no more.
-    pub(crate) fn avoid(&mut self, agents: &BTreeSet<AgentId>) {
+    pub(crate) fn avoid(&mut self, agents: &SortedSet<AgentId>) {
         if self.avoided == *agents {
             return;
         }
         let before = std::mem::replace(&mut self.avoided, agents.clone());
-        for agent in before.symmetric_difference(agents) {
+        for agent in before.difference(agents).chain(agents.difference(&before)) {
             // A node that is degraded reports it again with its next status.
             if self.standing(*agent) != Standing::Out {
                 self.stands(*agent, Standing::Ready);

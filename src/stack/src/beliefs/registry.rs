@@ -4,8 +4,7 @@
 //! It holds only what differs from the first deployment. Entries have versions, and copies are
 //! merged entry by entry: the later one wins.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, NodeId, Registration};
 
 /// A move of an agent.
@@ -25,9 +24,9 @@ pub struct Change {
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Registry {
     /// The last change of each host.
-    pub hosts: BTreeMap<NodeId, Registration>,
+    pub hosts: SortedMap<NodeId, Registration>,
     /// The state replicas of each agent.
-    pub holders: BTreeMap<AgentId, Holders>,
+    pub holders: SortedMap<AgentId, Holders>,
 }
 
 /// The state replicas of an agent.
@@ -122,9 +121,9 @@ pub(crate) fn checksum(bytes: &[u8]) -> u64 {
 }
 
 fn later<K: Copy + Ord, V: Clone + Ord>(
-    entries: &BTreeMap<K, V>,
-    known: &BTreeMap<K, V>,
-) -> BTreeMap<K, V> {
+    entries: &SortedMap<K, V>,
+    known: &SortedMap<K, V>,
+) -> SortedMap<K, V> {
     entries
         .iter()
         .filter(|(key, value)| Some(*value) > known.get(key))

@@ -1,7 +1,6 @@
 //! What a node's beliefs mean for calls: where a replica is called, and how good a choice it is.
 
-use std::collections::BTreeSet;
-
+use hms_machine::sorted::SortedSet;
 use hms_machine::{AgentId, Directory, Duration, Instant, NodeId, ServiceId};
 
 use super::assignments::Assignments;
@@ -113,7 +112,7 @@ impl Routes<'_> {
         if shedding.peek().is_none() {
             return false;
         }
-        let mut needed = BTreeSet::new();
+        let mut needed = SortedSet::new();
         let mut callers = vec![service];
         while let Some(caller) = callers.pop() {
             callers.extend(

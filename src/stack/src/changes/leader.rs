@@ -112,7 +112,7 @@ impl Leader {
             let measured = if self.controller.is_idle() { measure() } else { None };
             let measured = measured.map(|measured| Conditions {
                 failures: measured.services.iter().map(|service| service.agent_failures).collect(),
-                loads: measured.loads,
+                loads: measured.loads.into_iter().collect(),
                 ..Conditions::default()
             });
             if let Some((conditions, is_first)) =

@@ -6,10 +6,10 @@
 
 mod leader;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hms_machine::change::{ChangeId, ChangeRecord, ChangeStep, Notice, RELEASE, Setting};
+use hms_machine::sorted::SortedSet;
 use hms_machine::{
     AgentEvent, AgentId, CallOutcome, Context, Directory, Input, Instant, NodeId, Record, ServiceId,
 };
@@ -34,7 +34,7 @@ pub(crate) struct Changes {
     store: Store,
     pub(crate) restarts: Restarts,
     /// Agents that were working when they were stopped: this disk has their state.
-    pub(crate) intact: BTreeSet<AgentId>,
+    pub(crate) intact: SortedSet<AgentId>,
     samples: Vec<(ServiceId, f32)>,
     clients: OpenRequests,
     pub(crate) leader: Option<Leader>,
@@ -57,7 +57,7 @@ impl Changes {
                     .find_map(|record| Store::decode(record))
                     .unwrap_or_default(),
                 restarts: Restarts::default(),
-                intact: BTreeSet::new(),
+                intact: SortedSet::new(),
                 samples: Vec::new(),
                 clients: OpenRequests::default(),
                 leader: None,

@@ -192,8 +192,7 @@ impl<K: Ord + Copy + Hash, V> Index<&K> for VecMap<K, V> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
+    use hms_machine::sorted::SortedMap;
     use proptest::prelude::*;
 
     use super::*;
@@ -203,7 +202,7 @@ mod tests {
         fn it_behaves_like_a_b_tree(
             steps in prop::collection::vec((0u8..6, 0u8..70, 0u32..9), 0..200),
         ) {
-            let (mut map, mut tree) = (VecMap::new(), BTreeMap::new());
+            let (mut map, mut tree) = (VecMap::new(), SortedMap::new());
             for (step, key, value) in steps {
                 match step {
                     0 => prop_assert_eq!(map.insert(key, value), tree.insert(key, value)),

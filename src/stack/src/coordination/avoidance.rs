@@ -1,9 +1,9 @@
 //! The replicas that all callers avoid. Each node tells the leader which of its breakers are open,
 //! and a replica is avoided from when `coordination.callers` nodes name it until none does.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{AgentId, Duration, Instant, NodeId};
 
 use super::Command;
@@ -16,7 +16,7 @@ const STALE: Duration = Duration::from_millis(2500);
 /// Breakers are looked at again after this.
 const LOOK_AGAIN: Duration = Duration::from_millis(200);
 
-pub(super) type Replicas = Arc<BTreeSet<AgentId>>;
+pub(super) type Replicas = Arc<SortedSet<AgentId>>;
 
 /// What a caller has last said about its breakers.
 #[derive(Clone, Debug, Default)]
@@ -31,7 +31,7 @@ impl OpenBreakers {
     pub(crate) fn report(
         &mut self,
         all_closed: bool,
-        open: impl FnOnce() -> BTreeSet<AgentId>,
+        open: impl FnOnce() -> SortedSet<AgentId>,
         now: Instant,
     ) -> Option<Replicas> {
         if (all_closed && self.reported.is_empty()) || self.look_at > now {
@@ -52,12 +52,12 @@ impl OpenBreakers {
 #[derive(Clone, Debug)]
 pub(super) struct BreakerReports {
     since: Instant,
-    by_caller: BTreeMap<NodeId, (Instant, Replicas)>,
+    by_caller: SortedMap<NodeId, (Instant, Replicas)>,
 }
 
 impl BreakerReports {
     pub(super) fn new(now: Instant) -> Self {
-        BreakerReports { since: now, by_caller: BTreeMap::new() }
+        BreakerReports { since: now, by_caller: SortedMap::new() }
     }
 
     pub(super) fn add(&mut self, caller: NodeId, open: Replicas, now: Instant) {
@@ -67,11 +67,11 @@ impl BreakerReports {
     /// Commands that bring the `avoided` replicas in line with what callers say.
     pub(super) fn verdicts(
         &self,
-        avoided: &BTreeSet<AgentId>,
+        avoided: &SortedSet<AgentId>,
         callers: u32,
         now: Instant,
     ) -> Vec<Command> {
-        let mut named: BTreeMap<AgentId, u32> = BTreeMap::new();
+        let mut named: SortedMap<AgentId, u32> = SortedMap::new();
         let fresh = self.by_caller.values().filter(|(at, _)| now.saturating_since(*at) < STALE);
         fresh
             .flat_map(|(_, agents)| agents.iter())
@@ -93,16 +93,16 @@ mod tests {
     #[test]
     fn a_replica_is_avoided_from_enough_reports_until_none_is_fresh() {
         let agent = AgentId(4);
-        let named = Arc::new(BTreeSet::from([agent]));
+        let named = Arc::new(SortedSet::from([agent]));
         let now = Instant::ZERO;
         let mut reports = BreakerReports::new(now);
         assert_eq!(reports.verdicts(&named, 2, now), [], "a new leader waits for reports");
         reports.add(NodeId(0), Arc::clone(&named), now);
-        assert_eq!(reports.verdicts(&BTreeSet::new(), 2, now), []);
+        assert_eq!(reports.verdicts(&SortedSet::new(), 2, now), []);
         let now = now + REPEAT;
         reports.add(NodeId(1), Arc::clone(&named), now);
         let avoid = |avoid| [Command::Avoid { agent, avoid }];
-        assert_eq!(reports.verdicts(&BTreeSet::new(), 2, now), avoid(true));
+        assert_eq!(reports.verdicts(&SortedSet::new(), 2, now), avoid(true));
         assert_eq!(reports.verdicts(&named, 2, Instant::ZERO + STALE), []);
         assert_eq!(reports.verdicts(&named, 2, now + STALE), avoid(false));
     }

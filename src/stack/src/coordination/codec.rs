@@ -3,9 +3,9 @@
 //! Their sizes and digests enter the trace hash. The `Stored…` types therefore fix the layout:
 //! the order of their fields and variants must not change.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, NodeId, Registration};
 use hms_raft::store::{self, Store};
 use hms_raft::{Ballot, Configuration, Entry, Payload, Position, Snapshot, Term, Write};
@@ -130,7 +130,7 @@ enum StoredPayload {
 
 #[derive(Serialize, Deserialize)]
 struct StoredRegistry {
-    hosts: BTreeMap<NodeId, Registration>,
+    hosts: SortedMap<NodeId, Registration>,
     holders: Vec<StoredHolders>,
 }
 

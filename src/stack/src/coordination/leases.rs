@@ -4,8 +4,7 @@
 //! service four times within that time. The holder is the primary for as long as it is sure of its
 //! session. The others are reported as not ready, so that callers leave them out.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Context, Directory, Duration, Instant, NodeId, Purpose};
 use hms_raft::store::{Action, Answer, Client, ClientId, Reply, Request, Token};
 
@@ -19,7 +18,7 @@ const MARGIN_PART: u64 = 100;
 /// The replicas of a node that hold or want a lock.
 #[derive(Clone, Debug)]
 pub(crate) struct Leases {
-    contenders: BTreeMap<AgentId, Contender>,
+    contenders: SortedMap<AgentId, Contender>,
     period: Duration,
     renew_at: Instant,
 }
@@ -57,7 +56,7 @@ impl Leases {
     /// `None` without any lease.
     pub(crate) fn new(lengths: impl Iterator<Item = Duration>, now: Instant) -> Option<Box<Self>> {
         let period = lengths.min()? / RENEWALS;
-        Some(Box::new(Leases { contenders: BTreeMap::new(), period, renew_at: now }))
+        Some(Box::new(Leases { contenders: SortedMap::new(), period, renew_at: now }))
     }
 
     pub(crate) fn deadline(&self) -> Instant {

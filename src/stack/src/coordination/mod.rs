@@ -18,9 +18,10 @@ mod proposals;
 mod register;
 mod voters;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Bytes, Directory, Duration, Membership, NodeId};
 use hms_raft::{Body, Settings};
 
@@ -158,7 +159,7 @@ impl CoordinationConfiguration {
             .filter(|(index, place)| !place.edge && eligible(NodeId::from_index(*index)));
         let zones: BTreeSet<(u32, u32)> =
             places.clone().map(|(_, place)| (place.region, place.zone)).collect();
-        let mut in_rack: BTreeMap<u32, usize> = BTreeMap::new();
+        let mut in_rack: SortedMap<u32, usize> = SortedMap::new();
         let mut by_rack = Vec::new();
         for (index, place) in places {
             let earlier = in_rack.entry(directory.rack_of(NodeId::from_index(index))).or_default();
@@ -166,7 +167,7 @@ impl CoordinationConfiguration {
             *earlier += 1;
         }
         by_rack.shared_sort_by_key(|(earlier, ..)| *earlier);
-        let mut taken: BTreeMap<u32, usize> = BTreeMap::new();
+        let mut taken: SortedMap<u32, usize> = SortedMap::new();
         let mut hosts = Vec::new();
         for (_, index, place) in by_rack {
             let earlier = taken.entry(place.zone).or_default();

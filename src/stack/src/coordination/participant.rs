@@ -6,9 +6,10 @@
 //! leader's order, or when they compare their registers. So no node ever hears of a move that was
 //! not agreed on.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{
     Boot, Component, ConsensusEvent, Context, Duration, Instant, NodeId, Purpose, Seed,
 };
@@ -45,7 +46,7 @@ pub(crate) struct Coordination {
     leader: Option<NodeId>,
     term: u64,
     /// Nodes that have booted and ask for moves, with the number of the read that serves them.
-    asking: BTreeMap<NodeId, u64>,
+    asking: SortedMap<NodeId, u64>,
     reads: u64,
     leads: Option<Leading>,
     pub(crate) proposals: Proposals,
@@ -108,7 +109,7 @@ impl Coordination {
             begins_anew: false,
             leader: None,
             term: 0,
-            asking: BTreeMap::new(),
+            asking: SortedMap::new(),
             reads: 0,
             leads: None,
             proposals: Proposals::default(),
@@ -186,7 +187,7 @@ impl Coordination {
                 Output::Send(message) => cx.send(message.to, message.into()),
                 Output::Persist(record) => cx.persist(record, RECORD),
                 Output::Read { number, agreed } => {
-                    let asking = self.asking.extract_if(.., |_, read| *read == number);
+                    let asking = self.asking.remove_if(|_, read| *read == number).into_iter();
                     reads.extend(asking.map(|(node, _)| (node, agreed)));
                 }
             }

@@ -1,8 +1,7 @@
 //! What a leader has proposed and the voters have not agreed on yet. It takes that as done when it
 //! decides, so that it decides on each agent once, but records a move only after the agreement.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Cause, Context, Record, Rung};
 
 use super::{Change, Registry};
@@ -36,7 +35,7 @@ impl Why {
 /// The proposals of this node since it last began to lead.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Proposals {
-    moves: BTreeMap<AgentId, (Change, Why)>,
+    moves: SortedMap<AgentId, (Change, Why)>,
     pub(crate) entries: Registry,
 }
 

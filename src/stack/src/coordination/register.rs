@@ -1,7 +1,6 @@
 //! What the voters agree on: the state that the commands of the log build.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{AgentId, NodeId};
 use hms_raft::store::{self, Limits, Reply, Store};
 
@@ -36,8 +35,8 @@ pub enum Command {
 /// Where agents run that have been moved, which replicas callers avoid, and which hosts there are.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Register {
-    pub(super) moves: BTreeMap<AgentId, (u32, NodeId)>,
-    pub(super) avoided: BTreeSet<AgentId>,
+    pub(super) moves: SortedMap<AgentId, (u32, NodeId)>,
+    pub(super) avoided: SortedSet<AgentId>,
     pub(super) registry: Registry,
     pub(super) configuration: (u64, Vec<u8>),
     /// The locks of primaries; `None` before the first request.
@@ -115,7 +114,7 @@ impl Register {
     }
 
     /// Replicas that callers avoid.
-    pub fn avoided(&self) -> &BTreeSet<AgentId> {
+    pub fn avoided(&self) -> &SortedSet<AgentId> {
         &self.avoided
     }
 

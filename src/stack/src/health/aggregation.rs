@@ -454,7 +454,7 @@ mod tests {
             let mut rollup = Rollup::new(Arc::clone(&directory));
             let mut agents: Vec<_> = directory.agents.iter().map(|place| (Level::Unknown, place.node.0)).collect();
             let mut nodes = vec![Level::Unknown; 5];
-            let mut told = std::collections::BTreeMap::new();
+            let mut told = hms_machine::sorted::SortedMap::new();
             for (kind, agent, level, node) in steps {
                 let level = LEVELS[level];
                 let step = match kind {

@@ -3,9 +3,10 @@
 //! Contract: the rates of a node are its counts over the time that its reports cover, so a lost
 //! report does not look like less load.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Directory, Duration, Instant, NodeId};
 use hms_metrics::Histogram;
 
@@ -24,7 +25,7 @@ pub struct Conditions {
     pub reporters: usize,
     /// Requests of clients per second at each ingress node that has reported. Ingress nodes follow
     /// the hosts, one for each load of a scenario.
-    pub loads: BTreeMap<NodeId, f64>,
+    pub loads: SortedMap<NodeId, f64>,
     /// By the index of the service.
     pub services: Vec<ServiceConditions>,
     /// Suspicions of hosts per second, at the node that had most.
@@ -94,7 +95,7 @@ impl Reports {
         window: Duration,
         now: Instant,
     ) -> Option<Conditions> {
-        let mut by_node: BTreeMap<NodeId, Vec<&Report>> = BTreeMap::new();
+        let mut by_node: SortedMap<NodeId, Vec<&Report>> = SortedMap::new();
         for (_, from, report) in
             self.received.iter().filter(|(at, _, _)| now.saturating_since(*at) < window)
         {

@@ -1,7 +1,6 @@
 //! The names of the stack's metrics, and their series on one node.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, ServiceId};
 use hms_metrics::{CounterId, GaugeId, HistogramId, Kind, Registry, RegistryError};
 
@@ -69,9 +68,9 @@ pub(super) struct Instruments {
     pub(super) registry: Registry,
     /// Updates that have not been charged yet.
     pub(super) updates: u64,
-    counters: BTreeMap<SeriesKey, CounterId>,
-    gauges: BTreeMap<SeriesKey, GaugeId>,
-    histograms: BTreeMap<SeriesKey, HistogramId>,
+    counters: SortedMap<SeriesKey, CounterId>,
+    gauges: SortedMap<SeriesKey, GaugeId>,
+    histograms: SortedMap<SeriesKey, HistogramId>,
 }
 
 impl Instruments {

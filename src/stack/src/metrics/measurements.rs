@@ -1,8 +1,7 @@
 //! The metrics of one node: counted from its inputs and effects, and collected into a store at
 //! regular intervals.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{
     AgentId, BreakerState, CallEnd, CallOutcome, Cause, Directory, Duration, Effect, Input,
     Instant, Reading, Record, Rung, ServiceId,
@@ -32,7 +31,7 @@ pub struct Metrics {
     collected: Instant,
     /// The next report, and its latencies.
     report: Report,
-    latencies: BTreeMap<ServiceId, Histogram>,
+    latencies: SortedMap<ServiceId, Histogram>,
 }
 
 /// The result of a collection.
@@ -42,7 +41,7 @@ pub struct Collection {
     pub report: Report,
     /// Successful and failed attempts of each called service since the collection before, as the
     /// store has them.
-    pub attempts: BTreeMap<ServiceId, (u64, u64)>,
+    pub attempts: SortedMap<ServiceId, (u64, u64)>,
     /// CPU time of the collection and of the updates since the one before.
     pub cpu: Duration,
 }
@@ -60,7 +59,7 @@ impl Metrics {
             began: now,
             collected: now,
             report: Report::default(),
-            latencies: BTreeMap::new(),
+            latencies: SortedMap::new(),
         }
     }
 
@@ -161,11 +160,11 @@ impl Metrics {
         }
     }
 
-    fn attempts(&self, now: Instant) -> BTreeMap<ServiceId, (u64, u64)> {
+    fn attempts(&self, now: Instant) -> SortedMap<ServiceId, (u64, u64)> {
         let samples = Query::parse(ATTEMPTS)
             .and_then(|query| query.at(&self.store, now))
             .expect("attempts are a counter");
-        let mut found: BTreeMap<ServiceId, (u64, u64)> = BTreeMap::new();
+        let mut found: SortedMap<ServiceId, (u64, u64)> = SortedMap::new();
         for sample in samples {
             // The series for everything beyond the limit has no service.
             let Ok(service) = sample.labels.get("service").parse() else { continue };

@@ -1,8 +1,7 @@
 //! What a node tells the leader about the time since its last report.
 
-use std::collections::BTreeMap;
-
 use hms_machine::Bytes;
+use hms_machine::sorted::SortedMap;
 use serde::{Deserialize, Serialize};
 
 /// The counts of one node over a span of time.
@@ -13,7 +12,7 @@ pub struct Report {
     /// Times that the sender began to suspect a host.
     pub suspicions: u64,
     /// The services for which anything was counted, by their ids.
-    pub services: BTreeMap<u32, ServiceReport>,
+    pub services: SortedMap<u32, ServiceReport>,
 }
 
 /// The counts of one node for one service.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hms_machine::sorted::SortedSet;
 use hms_machine::{AgentId, Instant, NodeId};
 
 use super::message::StackMessage;
@@ -260,7 +261,7 @@ impl Node {
     pub(super) fn handle_breaker_report(
         &mut self,
         by: NodeId,
-        agents: Arc<BTreeSet<AgentId>>,
+        agents: Arc<SortedSet<AgentId>>,
         cx: &mut Cx<'_>,
     ) {
         let Some(coordination) = &mut self.coordination else { return };

@@ -1,9 +1,9 @@
 //! Publishes the node's ready replicas, and takes those of other nodes
 //! ([`crate::balancing::Endpoints`]).
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hms_machine::sorted::SortedSet;
 use hms_machine::{AgentId, NodeId, Record};
 
 use super::message::StackMessage;
@@ -14,7 +14,7 @@ impl Node {
     /// A host begins to publish its replicas, none of which is ready yet.
     pub(super) fn begin_endpoints(&mut self, cx: &Cx<'_>) {
         let Some(endpoints) = &mut self.endpoints else { return };
-        let mut setting_up = BTreeSet::new();
+        let mut setting_up = SortedSet::new();
         if !self.life.remembered {
             setting_up.extend(self.assignments.agents_of(self.id).iter());
         }

@@ -32,8 +32,8 @@ impl Node {
 
     /// The operator's changes that the registry lacks.
     fn unregistered(&self, assignments: &Assignments) -> Registry {
-        Registry { hosts: self.directory.changes().clone(), ..Registry::default() }
-            .beyond(assignments.registry())
+        let hosts = self.directory.changes().iter().map(|(host, change)| (*host, *change));
+        Registry { hosts: hosts.collect(), ..Registry::default() }.beyond(assignments.registry())
     }
 
     /// Takes the next steps towards what the operator wants.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hms_machine::change::ChangeId;
+use hms_machine::sorted::SortedSet;
 use hms_machine::{
     AgentId, Bytes, Cause, Component, Duration, Instant, Message, NodeId, ServiceId,
 };
@@ -70,14 +71,14 @@ pub enum StackMessage {
         /// Its term; of two leaders, the later one counts.
         term: u64,
         /// Replicas to which callers prefer others.
-        avoided: Arc<BTreeSet<AgentId>>,
+        avoided: Arc<SortedSet<AgentId>>,
         /// Voters and learners; a host that was removed learns it from this.
         group: Arc<BTreeSet<NodeId>>,
     },
     /// To that leader: the replicas behind open breakers of the sender.
     Avoid {
         /// All of them.
-        agents: Arc<BTreeSet<AgentId>>,
+        agents: Arc<SortedSet<AgentId>>,
     },
     /// To that leader: an agent that was moved away from the sender works there.
     TakeBack {

@@ -7,9 +7,9 @@
 //!
 //! A release or an eviction keeps the slot, and changes its [pods](Directory::pods).
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{AgentId, Component, Directory, Duration, Instant, StateSource};
 
 use super::{Cx, Node};
@@ -22,9 +22,9 @@ const LINGER: Duration = Duration::from_secs(2);
 /// The replicas that a node still has to start or to stop.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Scaling {
-    added: BTreeSet<AgentId>,
+    added: SortedSet<AgentId>,
     /// With the time at which each is stopped.
-    removed: BTreeMap<AgentId, Instant>,
+    removed: SortedMap<AgentId, Instant>,
     due: Option<Instant>,
 }
 

@@ -1,8 +1,7 @@
 //! The error rate of clients: counted at the ingress nodes, and compared where no baseline is left.
 
-use std::collections::BTreeMap;
-
 use hms_machine::change::Losses;
+use hms_machine::sorted::SortedMap;
 use hms_machine::{CallId, Instant};
 
 /// Standard errors by which losses must differ. The comparison is repeated with every status, so
@@ -12,7 +11,7 @@ const ERRORS: f64 = 4.0;
 /// The requests of an ingress node's clients. One that has no response at its deadline has failed.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OpenRequests {
-    deadlines: BTreeMap<CallId, Instant>,
+    deadlines: SortedMap<CallId, Instant>,
     ended: Losses,
     /// The number of open requests at which the expired ones are removed next.
     sweep_at: usize,
@@ -37,7 +36,7 @@ impl OpenRequests {
     }
 
     fn sweep(&mut self, now: Instant) {
-        let lost = self.deadlines.extract_if(.., |_, deadline| *deadline < now).count() as u64;
+        let lost = self.deadlines.remove_if(|_, deadline| *deadline < now).len() as u64;
         self.ended = Losses { requests: self.ended.requests + lost, lost: self.ended.lost + lost };
         self.sweep_at = 2 * self.deadlines.len() + 64;
     }

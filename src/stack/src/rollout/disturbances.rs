@@ -1,8 +1,7 @@
 //! Hosts that a change waits for. A host that is down, or lacks its agents, cannot show what the
 //! change does to it.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, Instant, NodeId};
 
 /// A host that is back is waited for this much longer, so that its agents can start.
@@ -10,7 +9,7 @@ const CALM: Duration = Duration::from_secs(3);
 
 /// For each disturbed host: when it was first and last seen to be so.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Disturbances(BTreeMap<NodeId, (Instant, Instant)>);
+pub(super) struct Disturbances(SortedMap<NodeId, (Instant, Instant)>);
 
 impl Disturbances {
     pub(super) fn observe(&mut self, hosts: &[NodeId], now: Instant) {

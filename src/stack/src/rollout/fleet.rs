@@ -1,7 +1,6 @@
 //! The nodes that the leader believes to work, and the waves in which they change.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{AgentId, Duration, NodeId, ServiceId};
 use hms_rollout::Wave;
 
@@ -12,7 +11,7 @@ use crate::beliefs::peers::Peers;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Fleet {
     /// Each node that works, with its zone and the services of its agents.
-    pub(crate) working: BTreeMap<NodeId, (u32, Vec<ServiceId>)>,
+    pub(crate) working: SortedMap<NodeId, (u32, Vec<ServiceId>)>,
     /// Members that are down, or whose agents were moved away and will return.
     pub(crate) disturbed: Vec<NodeId>,
     /// Whether any member lacks one of its agents.
@@ -81,7 +80,7 @@ impl Fleet {
             && self
                 .working
                 .values()
-                .any(|(_, services)| BTreeSet::from_iter(services).len() < services.len())
+                .any(|(_, services)| SortedSet::from_iter(services).len() < services.len())
     }
 
     /// A canary, then zone by zone. The baseline has a replica of each service that has several.
@@ -91,7 +90,7 @@ impl Fleet {
         pause: Duration,
         may_be_baseline: impl Fn(NodeId) -> bool,
     ) -> Vec<Wave> {
-        let (mut baseline, mut covered) = (Vec::new(), BTreeSet::new());
+        let (mut baseline, mut covered) = (Vec::new(), SortedSet::new());
         for host in self.nodes().rev().filter(|host| may_be_baseline(*host)) {
             let lacks = |service: &ServiceId| {
                 !covered.contains(service) && self.hosts_of(*service, |node| node == host) > 0
@@ -105,7 +104,7 @@ impl Fleet {
             |host: &NodeId| self.services(*host).iter().any(|service| covered.contains(service));
         let mut hosts = self.nodes().filter(|host| !baseline.contains(host)).filter(is_comparable);
         let canary = hosts.next().map(|host| ("canary".to_owned(), vec![host]));
-        let mut zones: BTreeMap<u32, Vec<NodeId>> = BTreeMap::new();
+        let mut zones: SortedMap<u32, Vec<NodeId>> = SortedMap::new();
         hosts.for_each(|host| zones.entry(self.working[&host].0).or_default().push(host));
         let zones = zones.into_iter().map(|(zone, hosts)| (format!("zone {zone}"), hosts));
         canary

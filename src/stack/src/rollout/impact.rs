@@ -1,8 +1,7 @@
 //! Impact analysis: which components a change concerns, and what it takes to apply it.
 
-use std::collections::BTreeSet;
-
 use hms_machine::change::Document;
+use hms_machine::sorted::SortedSet;
 use hms_rollout::History;
 use hms_rollout::Version;
 
@@ -65,7 +64,7 @@ impl Impact {
             .iter()
             .map(|(name, new)| format!("{name} {} → {new}", self.old[name]))
             .collect();
-        let components: BTreeSet<_> = self.new.keys().map(|name| component(name)).collect();
+        let components: SortedSet<_> = self.new.keys().map(|name| component(name)).collect();
         let waves = if configuration.staged {
             fleet.waves(configuration.pause, |_| true)
         } else {

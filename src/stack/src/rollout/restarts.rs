@@ -1,8 +1,7 @@
 //! Restarts of a node's agents for a change: callers are told first, and an agent counts as back
 //! when it has done work.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentEvent, AgentId, Duration, Exit, Instant, Probe};
 
 /// Time for callers to learn that an agent takes no calls (a few heartbeats), and between two work
@@ -38,7 +37,7 @@ enum State {
 /// The agents that do not work with the node's version yet.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Restarts {
-    agents: BTreeMap<AgentId, State>,
+    agents: SortedMap<AgentId, State>,
     due: Option<Instant>,
     crashes: u32,
     failure: Option<String>,

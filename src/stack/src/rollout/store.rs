@@ -1,9 +1,8 @@
 //! What the voters agree on about the configuration: the documents, and which node is to have
 //! which.
 
-use std::collections::BTreeMap;
-
 use hms_machine::change::{ChangeId, Document, Losses, Objection, RELEASE, Setting};
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Instant, NodeId};
 use hms_rollout::{Note, Revision, Version, Wave};
 use serde::{Deserialize, Serialize};
@@ -20,9 +19,9 @@ pub(crate) struct Store {
     pub(crate) revisions: Vec<Revision>,
     /// The version of all nodes that `versions` does not name.
     pub(crate) stable: Version,
-    pub(crate) versions: BTreeMap<NodeId, Version>,
+    pub(crate) versions: SortedMap<NodeId, Version>,
     /// Baselines that are to restart their agents, and the serial number of that order.
-    pub(crate) restarts: BTreeMap<NodeId, u64>,
+    pub(crate) restarts: SortedMap<NodeId, u64>,
     /// The latest change.
     pub(crate) latest: Option<Latest>,
 }
@@ -60,8 +59,8 @@ impl Default for Store {
             serial: 0,
             revisions,
             stable: Version(1),
-            versions: BTreeMap::new(),
-            restarts: BTreeMap::new(),
+            versions: SortedMap::new(),
+            restarts: SortedMap::new(),
             latest: None,
         }
     }

@@ -14,8 +14,7 @@
 //! 4. The old process takes the new epoch. Without that confirmation, it is restarted from the
 //!    state replicas instead.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Duration, Instant, NodeId};
 
 /// A move that is ordered again this soon after a cancellation stands: the fault is taken to last,
@@ -27,10 +26,10 @@ const ASK_INTERVAL: Duration = Duration::from_millis(200);
 /// The hand-overs from and to one node.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct HandOvers {
-    departures: BTreeMap<AgentId, Departure>,
+    departures: SortedMap<AgentId, Departure>,
     /// Replicas that were moved here and have not been ready since.
-    arrivals: BTreeMap<AgentId, Arrival>,
-    cancelled_at: BTreeMap<AgentId, Instant>,
+    arrivals: SortedMap<AgentId, Arrival>,
+    cancelled_at: SortedMap<AgentId, Instant>,
 }
 
 /// A replica that was moved away, and whose old process runs here.

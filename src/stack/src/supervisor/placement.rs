@@ -13,9 +13,8 @@
 //! They are in different zones and racks as far as possible, and hardly change when the agent
 //! moves.
 
-use std::collections::BTreeMap;
-
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Bytes, Duration, NodeId, Purpose};
 
 use crate::tunables::{hours, mins, ms, parameters, secs};
@@ -98,7 +97,7 @@ pub fn place(
     leaving: Leaving,
     candidates: &[Candidate],
 ) -> Option<NodeId> {
-    let mut in_zone: BTreeMap<u32, u32> = BTreeMap::new();
+    let mut in_zone: SortedMap<u32, u32> = SortedMap::new();
     // Replicas on nodes believed down are as good as gone.
     for candidate in candidates.iter().filter(|candidate| candidate.alive) {
         *in_zone.entry(candidate.zone).or_default() += candidate.replicas;

@@ -16,8 +16,7 @@
 //! that is in progress at two crashes caused by another one is quarantined as well, for one `hold`:
 //! the two cannot be distinguished.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{Duration, Instant};
 
 use crate::tunables::{hours, mins, parameters, secs};
@@ -74,9 +73,9 @@ pub struct Counts {
 /// The requests under suspicion.
 #[derive(Clone, Debug, Default)]
 pub struct Quarantine {
-    suspects: BTreeMap<u64, Suspect>,
+    suspects: SortedMap<u64, Suspect>,
     /// The same by the time of their last crash.
-    by_age: BTreeSet<(Instant, u64)>,
+    by_age: SortedSet<(Instant, u64)>,
     counts: Counts,
 }
 
@@ -105,7 +104,7 @@ impl Quarantine {
             return;
         }
         self.expire(configuration, now);
-        let in_progress: BTreeSet<_> = in_progress.iter().copied().collect();
+        let in_progress: SortedSet<_> = in_progress.iter().copied().collect();
         for id in &in_progress {
             self.blame(configuration, *id, in_progress.len() == 1, now);
         }

@@ -9,9 +9,8 @@
 //! ties by id. Every agent that asks is started at the latest when, after its patience, a place is
 //! free and it is its turn.
 
-use std::collections::BTreeMap;
-
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Instant, ServiceId};
 
 use super::guard::GuardConfiguration;
@@ -19,9 +18,9 @@ use super::guard::GuardConfiguration;
 /// The agents that wait, and those that are starting.
 #[derive(Clone, Debug, Default)]
 pub struct Starts {
-    waiting: BTreeMap<AgentId, Waiting>,
+    waiting: SortedMap<AgentId, Waiting>,
     /// Until when each start counts.
-    under_way: BTreeMap<AgentId, Instant>,
+    under_way: SortedMap<AgentId, Instant>,
 }
 
 #[derive(Clone, Debug)]

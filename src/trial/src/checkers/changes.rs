@@ -6,10 +6,9 @@
 //! and rollbacks begun in the last 30 s, are not counted. During a change, no stop of a replica
 //! counts as a cascade; during a bad one, no alarm counts as false.
 
-use std::collections::BTreeMap;
-
 use hms_machine::change::{ChangeId, ChangeRecord, ChangeStep, Document, Notice, RELEASE, Setting};
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, Instant, NodeId};
 use hms_scenario::model::{ChangeFault, FaultKind, Flaw};
 use hms_sim::faults::{ScheduledFault, Victims};
@@ -42,7 +41,7 @@ pub struct Changes {
     pub adaptations: Vec<Adaptation>,
     /// Blame: each value that finished changes have left other than it was installed, and the place
     /// in `history` of the last to set it.
-    pub blame: BTreeMap<String, (Setting, usize)>,
+    pub blame: SortedMap<String, (Setting, usize)>,
 }
 
 /// A push, or a plan of the optimizer.
@@ -152,7 +151,7 @@ fn tally(answers: impl Iterator<Item = bool>) -> (usize, usize) {
 }
 
 /// The versions that each node has applied, in order.
-type Applied<'a> = BTreeMap<NodeId, Vec<(Instant, u64, &'a Document)>>;
+type Applied<'a> = SortedMap<NodeId, Vec<(Instant, u64, &'a Document)>>;
 
 /// Judges the changes of a world that has run to its end. `unchanged` gives the series of the same
 /// run without changes, up to a time.
@@ -177,8 +176,8 @@ pub(crate) fn check(world: &World<Node>, unchanged: &dyn Fn(Instant) -> Vec<Seri
     }
 }
 
-fn blame(history: &[Change], applied: &Applied<'_>) -> BTreeMap<String, (Setting, usize)> {
-    let documents: BTreeMap<_, _> =
+fn blame(history: &[Change], applied: &Applied<'_>) -> SortedMap<String, (Setting, usize)> {
+    let documents: SortedMap<_, _> =
         applied.values().flatten().map(|(_, version, document)| (*version, *document)).collect();
     let version = |change: &Change| {
         change
@@ -188,9 +187,9 @@ fn blame(history: &[Change], applied: &Applied<'_>) -> BTreeMap<String, (Setting
             .map(|step| step.1.version)
     };
     let reached = history.iter().enumerate().filter(|(_, change)| change.reached > 0);
-    let finished: BTreeMap<_, _> =
+    let finished: SortedMap<_, _> =
         reached.filter_map(|(place, change)| Some((u64::from(version(change)?), place))).collect();
-    let mut blame: BTreeMap<String, (Setting, usize)> = BTreeMap::new();
+    let mut blame: SortedMap<String, (Setting, usize)> = SortedMap::new();
     for (document, place) in
         finished.into_iter().filter_map(|(version, place)| Some((*documents.get(&version)?, place)))
     {
@@ -219,7 +218,7 @@ fn history(world: &World<Node>) -> Vec<Change> {
     let pushes = pushes.filter_map(|fault| {
         Some(new(ChangeId(fault.id.0), &fault.name, fault.kind.push()?.flaw, fault.start))
     });
-    let mut changes: BTreeMap<_, _> = pushes.map(|change| (change.id, change)).collect();
+    let mut changes: SortedMap<_, _> = pushes.map(|change| (change.id, change)).collect();
     for row in &world.recorder.notices {
         if let Notice::Step(record, text) = &row.notice {
             let change = changes
@@ -288,7 +287,7 @@ fn is_reachable(hosts: [NodeId; 2], at: Instant, world: &World<Node>) -> bool {
 /// the node had the version. Nodes that are down at the commit are left out, and so are versions
 /// that a node skipped.
 fn latencies(applied: &Applied<'_>, world: &World<Node>) -> Vec<(Instant, [NodeId; 2], f64)> {
-    let mut power: BTreeMap<NodeId, Vec<(Instant, bool)>> = BTreeMap::new();
+    let mut power: SortedMap<NodeId, Vec<(Instant, bool)>> = SortedMap::new();
     for row in &world.recorder.trace {
         if let TraceKind::NodeUp(node) | TraceKind::NodeDown(node) = row.kind {
             power.entry(node).or_default().push((row.at, row.kind == TraceKind::NodeUp(node)));

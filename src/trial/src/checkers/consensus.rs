@@ -4,8 +4,7 @@
 //! the same entry, and if every write and read comes after all that any node had applied when it
 //! began. One pass over the events decides that.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{ConsensusEvent, Duration, Instant, NodeId, Record};
 use hms_scenario::model::{FaultKind, Scenario};
 use hms_sim::cluster::topology::Topology;
@@ -93,10 +92,10 @@ pub(crate) fn check(
         failovers: failovers(rows, trace, timeline, separated),
         ..Consensus::default()
     };
-    let mut leaders = BTreeMap::new();
-    let mut states = BTreeMap::new();
-    let mut proposals = BTreeMap::new();
-    let mut reads = BTreeMap::new();
+    let mut leaders = SortedMap::new();
+    let mut states = SortedMap::new();
+    let mut proposals = SortedMap::new();
+    let mut reads = SortedMap::new();
     let mut applied = 0;
     for ConsensusRow { at, node, event } in rows {
         match *event {

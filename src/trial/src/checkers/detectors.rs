@@ -13,9 +13,8 @@
 //! pairs of a host and one of its [monitors](Monitors). Everything but T_D is measured from the end
 //! of the warm-up on.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::statistics::{mean, quantile, ratio};
 use hms_machine::{Instant, NodeId, Record};
 use hms_scenario::model::{Cluster, Scenario};
@@ -85,7 +84,7 @@ impl Monitors {
 
     /// The pairs that a host forms with the other hosts that are `working` and with the ingress
     /// nodes, as their monitor or monitored by them.
-    fn pairs_of(self, host: usize, working: &BTreeSet<usize>) -> usize {
+    fn pairs_of(self, host: usize, working: &SortedSet<usize>) -> usize {
         if self.next + 1 == self.hosts {
             return 2 * working.len() + self.ingress_nodes;
         }
@@ -139,8 +138,8 @@ fn mean_time_to_suspect(
     warmup: Instant,
     end: Instant,
 ) -> Option<f64> {
-    let mut suspicions: BTreeSet<(NodeId, NodeId)> = BTreeSet::new();
-    let mut unsuspected: BTreeMap<NodeId, Instant> = BTreeMap::new();
+    let mut suspicions: SortedSet<(NodeId, NodeId)> = SortedSet::new();
+    let mut unsuspected: SortedMap<NodeId, Instant> = SortedMap::new();
     let mut times = Vec::new();
     for row in trace {
         let settled = match row.kind {
@@ -176,14 +175,14 @@ struct Reader {
     warmup: Instant,
     monitors: Monitors,
     /// Hosts that are down, since when, and whether any node has suspected them.
-    down: BTreeMap<NodeId, (Instant, bool)>,
+    down: SortedMap<NodeId, (Instant, bool)>,
     failures: usize,
     detected: usize,
     detections: Vec<f64>,
     suspicions: usize,
     count: usize,
     /// Mistakes that are not corrected, by observer and peer.
-    mistakes: BTreeMap<(NodeId, NodeId), Instant>,
+    mistakes: SortedMap<(NodeId, NodeId), Instant>,
     mistaken: f64,
     /// The parts of `count` and `mistaken` that are about a host which the observer monitors. It
     /// suspects others only while it stands in for their monitors.
@@ -259,7 +258,7 @@ fn pair_seconds(timeline: &Timeline, monitors: Monitors, warmup: Instant) -> f64
     }
     changes.shared_sort_by_key(|(at, _)| *at);
 
-    let mut working = BTreeSet::new();
+    let mut working = SortedSet::new();
     let mut pairs = 0;
     let mut since = warmup;
     let mut sum = 0.0;

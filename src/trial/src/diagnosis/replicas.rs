@@ -1,9 +1,9 @@
 //! Mechanisms that take replicas away.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use hms_machine::format::{clock, counted, duration};
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{AgentId, Duration, Exit, Instant, Reason, Record, Rung, ServiceId};
 use hms_sim::world::{CheckFailure, Deletion, TraceKind};
 
@@ -41,7 +41,7 @@ impl Loss {
 }
 
 pub(super) fn suspects(evidence: &Evidence<'_>) -> Vec<Suspect> {
-    let mut groups: BTreeMap<_, Vec<Absence>> = BTreeMap::new();
+    let mut groups: SortedMap<_, Vec<Absence>> = SortedMap::new();
     for absence in absences(evidence) {
         if evidence.outages.overlap(&absence.during) {
             let service = evidence.places.agents[absence.replica.index()].service;
@@ -65,7 +65,7 @@ pub(super) fn suspects(evidence: &Evidence<'_>) -> Vec<Suspect> {
 /// One suspect for the good releases of each service, and one for its faulty ones.
 fn releases(evidence: &Evidence<'_>) -> Vec<Suspect> {
     let Outcome { recorder, schedule, .. } = evidence.outcome;
-    let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    let mut groups: SortedMap<_, Vec<_>> = SortedMap::new();
     for (index, update) in recorder.updates.iter().enumerate() {
         let is_faulty =
             schedule.get(update.fault).kind.push().is_some_and(|push| push.flaw.is_some());
@@ -110,9 +110,9 @@ fn releases(evidence: &Evidence<'_>) -> Vec<Suspect> {
 fn absences(evidence: &Evidence<'_>) -> Vec<Absence> {
     let recorder = &evidence.outcome.recorder;
     let mut losses = Vec::new();
-    let mut served = BTreeSet::new();
-    let mut recovered = BTreeSet::new();
-    let mut passed = BTreeSet::new();
+    let mut served = SortedSet::new();
+    let mut recovered = SortedSet::new();
+    let mut passed = SortedSet::new();
     let mut last_crash = None;
     for row in &recorder.trace {
         if let TraceKind::NodeDown(node) = row.kind {
@@ -136,7 +136,7 @@ fn absences(evidence: &Evidence<'_>) -> Vec<Absence> {
     }
 
     let end = Instant::ZERO + evidence.scenario.run.duration;
-    let next_of = |events: &BTreeSet<(AgentId, Instant)>, replica, at| {
+    let next_of = |events: &SortedSet<(AgentId, Instant)>, replica, at| {
         events.range((replica, at)..=(replica, Instant::MAX)).next().map_or(end, |(_, at)| *at)
     };
     losses.extend(recorder.symptoms.failed_checks.iter().map(|check| {
@@ -162,7 +162,7 @@ fn describe(evidence: &Evidence<'_>, service: ServiceId, absences: &[Absence]) -
     let name = evidence.name(service);
     let first = &absences[0];
     let at = clock(first.during.start);
-    let affected: BTreeSet<_> = absences.iter().map(|absence| absence.replica).collect();
+    let affected: SortedSet<_> = absences.iter().map(|absence| absence.replica).collect();
     let replicas = counted(affected.len(), "replica");
     match first.loss {
         Loss::Check { failure: CheckFailure::Busy(ahead), .. } => {

@@ -6,9 +6,9 @@
 //! They follow from the faults and the boot times alone, so they are the same for every stack. They
 //! are no proof: a service that needs no quorum can be mitigated without a majority.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{Duration, Instant, NodeId};
 use hms_scenario::model::{Cluster, FaultKind, LinkFault};
 use hms_sim::faults::{ScheduledFault, Victims};
@@ -38,9 +38,9 @@ impl Blockers {
     pub fn new(cluster: &Cluster, outcome: &Outcome) -> Self {
         let hosts = || (0..cluster.hosts.len()).map(NodeId::from_index);
         let absences: Vec<_> = hosts().map(|host| cluster.absences(host)).collect();
-        let mut stopped = BTreeSet::new();
-        let mut outages = BTreeSet::new();
-        let mut link_faults = BTreeMap::new();
+        let mut stopped = SortedSet::new();
+        let mut outages = SortedSet::new();
+        let mut link_faults = SortedMap::new();
         let mut periods = Vec::new();
         let mut since = None;
         for rows in outcome.recorder.trace.chunk_by(|row, next| row.at == next.at) {

@@ -18,9 +18,8 @@ mod restoration;
 mod targets;
 mod worst;
 
-use std::collections::BTreeSet;
-
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedSet;
 use hms_machine::{AgentId, Cause, Duration, Instant, NodeId, Record};
 use hms_scenario::model::{FaultKind, Scenario};
 use hms_sim::faults::{FaultId, Schedule};
@@ -341,9 +340,9 @@ struct Down {
     paused: Vec<NodeId>,
     agents: Vec<AgentId>,
     /// The processes that start or run.
-    processes: BTreeSet<(AgentId, NodeId)>,
+    processes: SortedSet<(AgentId, NodeId)>,
     /// Spares that do not exist at present: they are not down.
-    absent: BTreeSet<AgentId>,
+    absent: SortedSet<AgentId>,
     /// Processes that take requests.
     ready: Vec<(AgentId, NodeId)>,
     /// Where agents that have been started were started last.

@@ -1,10 +1,9 @@
 //! Whether a change of settings lets a write be sent again more often. No run is needed to tell, so
 //! the answer also holds for faults that the scenario lacks.
 
-use std::collections::BTreeSet;
-
 use hms_machine::Duration;
 use hms_machine::protocol::operation_of;
+use hms_machine::sorted::SortedSet;
 use hms_scenario::model::Scenario;
 use hms_stack::overrides::Scope;
 use hms_stack::{Configuration, Value};
@@ -18,7 +17,7 @@ pub fn repeated_writes(
     scope: &Scope,
     before: &Configuration,
     after: &Configuration,
-) -> BTreeSet<String> {
+) -> SortedSet<String> {
     let writes = scenario.writes();
     let is_repeated_more = |call: &StatedCall<'_>| {
         let is_write = !call.policy.idempotent || writes.contains(&(call.callee, call.operation));

@@ -1,8 +1,8 @@
 //! Reads what one stack file states, and checks each key against the declared parameters.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
+use hms_machine::sorted::SortedMap;
 use hms_scenario::{Problem, parse_time};
 use hms_stack::overrides::{SCENARIO_SETTINGS, Scope};
 use hms_stack::{Tunable, Value};
@@ -19,7 +19,7 @@ const TOP_KEYS: [&str; 5] = ["version", "extends", "system", "override", script:
 const SCOPE_KEYS: [&str; 4] = ["from", "to", "operation", "service"];
 
 /// Values by the names of their parameters, each with its place in the text.
-pub(super) type Found = BTreeMap<&'static str, (Value, Range<usize>)>;
+pub(super) type Found = SortedMap<&'static str, (Value, Range<usize>)>;
 
 /// What one file states itself.
 #[derive(Clone, Debug, Default)]
@@ -36,7 +36,7 @@ pub(super) struct Stated {
 #[derive(Clone, Debug)]
 pub(super) struct StatedOverride {
     pub(super) scope: Scope,
-    scope_spans: BTreeMap<&'static str, Range<usize>>,
+    scope_spans: SortedMap<&'static str, Range<usize>>,
     pub(super) settings: Found,
 }
 
@@ -231,7 +231,7 @@ impl Reader<'_> {
 
     fn read_override(&mut self, table: &DeTable<'_>) -> StatedOverride {
         let components = self.components();
-        let mut names = BTreeMap::new();
+        let mut names = SortedMap::new();
         let mut settings = Found::new();
         for (key, value) in table {
             let name = key.get_ref().as_ref();
@@ -268,7 +268,7 @@ impl Reader<'_> {
         }
     }
 
-    fn read_scope(&mut self, names: &BTreeMap<&'static str, (String, Range<usize>)>) -> Scope {
+    fn read_scope(&mut self, names: &SortedMap<&'static str, (String, Range<usize>)>) -> Scope {
         let name = |key: &str| names.get(key).map(|(name, _)| name.clone());
         let Some(service) = name("service") else {
             return Scope::Calls {

@@ -12,8 +12,9 @@
 //! which cannot be distinguished from one (FAST 2018, §3.3). Damage before the last entry is no
 //! trace of a crash.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
+use hms_machine::sorted::SortedSet;
 use hms_machine::{Bytes, Draw};
 
 use super::{Entries, Interrupted, JournalFile};
@@ -46,7 +47,7 @@ struct Checkpoint {
     /// It is somewhere else on the medium.
     misdirected: bool,
     /// Bits that are not as they were written.
-    flipped: BTreeSet<u64>,
+    flipped: SortedSet<u64>,
 }
 
 /// What is read to build a state from.
@@ -150,7 +151,7 @@ impl StateFile {
     /// become durable; gives the bytes that are free by it.
     pub fn checkpointed(&mut self, position: u64, misdirected: bool) -> Bytes {
         let before = self.bytes();
-        self.checkpoints.push(Checkpoint { position, misdirected, flipped: BTreeSet::new() });
+        self.checkpoints.push(Checkpoint { position, misdirected, flipped: SortedSet::new() });
         if self.checkpoints.len() > KEPT {
             self.checkpoints.remove(0);
         }
@@ -310,7 +311,7 @@ impl StateFile {
             self.checkpoints.push(Checkpoint {
                 position: self.base,
                 misdirected,
-                flipped: BTreeSet::new(),
+                flipped: SortedSet::new(),
             });
         }
         self.history = piece.whole();

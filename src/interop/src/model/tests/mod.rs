@@ -101,7 +101,7 @@ fn a_callees_time_is_that_which_its_caller_saw() {
 fn requests_of_one_name_are_told_apart_by_their_calls() {
     let model = measured(&[(30, PAGE), (10, "1 - web page server 0 4")]);
     assert_eq!(outline(&model), ["db get 20:", "web page#1 10: db", "web page#2 4:"]);
-    assert_eq!(model.loads[0].mix, BTreeMap::from([(0, 30), (1, 10)]));
+    assert_eq!(model.loads[0].mix, SortedMap::from([(0, 30), (1, 10)]));
 }
 
 #[test]

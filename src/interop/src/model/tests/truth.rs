@@ -1,10 +1,10 @@
 //! The requests and the model of real traces against `TRUTH.json`, which a script computed.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::BufReader;
 
 use flate2::read::GzDecoder;
+use hms_machine::sorted::SortedMap;
 use serde_json::Value;
 
 use crate::model::requests::{Origin, Requests};
@@ -40,8 +40,8 @@ fn entries(table: &Value) -> impl Iterator<Item = (&String, &Value)> {
     table.as_object().into_iter().flatten()
 }
 
-fn true_counts(truth: &Value) -> BTreeMap<String, u64> {
-    let mut counts = BTreeMap::new();
+fn true_counts(truth: &Value) -> SortedMap<String, u64> {
+    let mut counts = SortedMap::new();
     let mut add =
         |key: String, count: &Value| *counts.entry(key).or_default() += count.as_u64().unwrap();
     for key in ["spans", "duplicates", "traces", "orphans"] {
@@ -59,8 +59,8 @@ fn true_counts(truth: &Value) -> BTreeMap<String, u64> {
     counts
 }
 
-fn counts(requests: &Requests, names: &Spans) -> BTreeMap<String, u64> {
-    let mut counts = BTreeMap::new();
+fn counts(requests: &Requests, names: &Spans) -> SortedMap<String, u64> {
+    let mut counts = SortedMap::new();
     let mut add =
         |key: &str, count: usize| *counts.entry(key.to_owned()).or_default() += count as u64;
     add("spans", requests.spans.len());
@@ -101,8 +101,8 @@ fn assert_quantiles(figures: &Figures, truth: &Value) {
 }
 
 /// The calls that the model's operations make, by caller and callee.
-fn modelled_calls(model: &Model) -> BTreeMap<(&str, &str), f64> {
-    let mut calls = BTreeMap::new();
+fn modelled_calls(model: &Model) -> SortedMap<(&str, &str), f64> {
+    let mut calls = SortedMap::new();
     for service in &model.services {
         for operation in &service.operations {
             for call in &operation.calls {

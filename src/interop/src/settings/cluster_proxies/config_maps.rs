@@ -1,6 +1,6 @@
 //! Files of settings in ConfigMaps. A proxy's file applies to the calls of the pods that mount it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::{record_defaults, second_proxy, spare_unsafe_methods};
 use crate::document::Node;
@@ -71,7 +71,7 @@ pub(super) fn read(
             User::Unknown(_) => None,
         };
         let mut proxy = Proxy {
-            callees: BTreeSet::new(),
+            callees: SortedSet::new(),
             system: format.system,
             caller,
             place,
@@ -88,8 +88,8 @@ pub(super) fn read(
 }
 
 /// The files by their user and their position in [`FORMATS`].
-fn find_files(manifests: &Manifests) -> Result<BTreeMap<(User<'_>, usize), Files<'_>>, BadInput> {
-    let mut all: BTreeMap<_, Files<'_>> = BTreeMap::new();
+fn find_files(manifests: &Manifests) -> Result<SortedMap<(User<'_>, usize), Files<'_>>, BadInput> {
+    let mut all: SortedMap<_, Files<'_>> = SortedMap::new();
     for map in manifests.objects()?.iter().filter(|object| object.is("", "ConfigMap")) {
         let mut users = Vec::from_iter(manifests.users_of(map).map(User::Service));
         if users.is_empty() {
@@ -116,7 +116,7 @@ struct Proxy<'a> {
     manifests: &'a Manifests,
     known: &'a Known,
     /// The services that have got the settings of a backend.
-    callees: BTreeSet<String>,
+    callees: SortedSet<String>,
 }
 
 impl Proxy<'_> {
@@ -153,7 +153,7 @@ impl Proxy<'_> {
         let is_nginx = self.system == System::Nginx;
         let most = if is_nginx && !is_headless { backend.replicas.unwrap_or(1) } else { u32::MAX };
         let mut repeats_all = !is_nginx;
-        let mut left = BTreeSet::new();
+        let mut left = SortedSet::new();
         for setting in settings {
             let Scope::Calls { to: Some(to), operation, .. } = &setting.scope else { continue };
             if *to != backend.name {

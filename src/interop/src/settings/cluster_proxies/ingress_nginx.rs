@@ -3,10 +3,9 @@
 //!
 //! Sources: its `annotations/proxy/main.go`, and `NewDefault` of its configuration.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::Duration;
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::{record_defaults, second_proxy, spare_unsafe_methods};
 use crate::document::Node;
@@ -48,7 +47,7 @@ pub(super) fn read(
     let config_map =
         objects.iter().find(|object| object.is("", "ConfigMap") && is_controller(object.name));
     let general = config_map.and_then(|map| map.node.get("data"));
-    let mut by_service: BTreeMap<&str, Vec<(usize, Node<'_>)>> = BTreeMap::new();
+    let mut by_service: SortedMap<&str, Vec<(usize, Node<'_>)>> = SortedMap::new();
     for ingress in objects.iter().filter(|object| object.kind == "Ingress" && is_served(object)) {
         if let Some(other) = other {
             found
@@ -65,7 +64,7 @@ pub(super) fn read(
             by_service.entry(service).or_default().push((path.len(), ingress.node));
         }
     }
-    for (service, ingresses) in &mut by_service {
+    for (service, ingresses) in by_service.iter_mut() {
         // The shortest path gets most kinds of request. The others' annotations stay unused.
         ingresses.shared_sort_by_key(|(length, _)| *length);
         let annotations = ingresses[0].1.at(&["metadata", "annotations"]);
@@ -140,7 +139,7 @@ fn record(service: &str, options: Options<'_>, known: &Known, found: &mut System
     recorder.count("retry.attempts", attempts(tries), place);
     let list = options.stated("proxy-next-upstream").next();
     let words = list.and_then(Node::as_str).unwrap_or("error timeout");
-    let words = BTreeSet::from_iter(words.split_whitespace());
+    let words = SortedSet::from_iter(words.split_whitespace());
     for (key, word) in CONDITIONS {
         recorder.switch(key, words.contains(word) && !words.contains("off"), list.map(Node::place));
     }

@@ -1,10 +1,10 @@
 //! Load balancing, ejection, health checks, limits and endpoints of Envoy's clusters.
 
-use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::LazyLock;
 
 use hms_machine::protocol::Protocol;
+use hms_machine::sorted::SortedSet;
 use hms_settings::Part::{EnvoyCheck, EnvoyCluster, EnvoyThresholds};
 
 use super::list;
@@ -223,8 +223,8 @@ pub(super) fn read_service(
             addresses.extend(lookup(endpoint, &["endpoint", "address"])?);
         }
     }
-    let mut host_names = BTreeSet::new();
-    let mut ports = BTreeSet::new();
+    let mut host_names = SortedSet::new();
+    let mut ports = SortedSet::new();
     for address in &addresses {
         let port = lookup(*address, &["socket_address", "port_value"])?.and_then(Node::as_str);
         ports.extend(port.and_then(|port| port.parse::<u16>().ok()));

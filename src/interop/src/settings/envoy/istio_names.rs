@@ -1,12 +1,12 @@
 //! The services behind the clusters that Istio generates, as a dump of a sidecar shows them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use crate::settings::names;
 
 /// The service of each cluster that gets calls; empty if Istio has not named the clusters.
 #[derive(Clone, Default)]
-pub(super) struct IstioNames(BTreeMap<String, String>);
+pub(super) struct IstioNames(SortedMap<String, String>);
 
 /// The host in `outbound|PORT|SUBSET|HOST`.
 fn host(cluster: &str) -> Option<&str> {
@@ -15,8 +15,8 @@ fn host(cluster: &str) -> Option<&str> {
 
 impl IstioNames {
     /// The ports and subsets of a host are one service. Namesakes in two namespaces stay apart.
-    pub(super) fn new(clusters: &BTreeSet<&str>) -> IstioNames {
-        let mut namesakes: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    pub(super) fn new(clusters: &SortedSet<&str>) -> IstioNames {
+        let mut namesakes: SortedMap<&str, SortedSet<&str>> = SortedMap::new();
         for host in clusters.iter().copied().filter_map(host) {
             namesakes.entry(names::short(host)).or_default().insert(host);
         }

@@ -13,9 +13,8 @@ mod routes;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::protocol::Protocol;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use self::istio_names::IstioNames;
 use super::names::Names;
@@ -66,11 +65,11 @@ struct Cluster {
 struct Proxy {
     /// Each is the `route` of a route, and its `list` the virtual host.
     rules: Rules,
-    clusters: BTreeMap<String, Cluster>,
+    clusters: SortedMap<String, Cluster>,
     /// The clusters that get connections as they are, without routes.
-    tcp_clusters: BTreeSet<String>,
+    tcp_clusters: SortedSet<String>,
     /// The clusters of routes that take only gRPC.
-    grpc_clusters: BTreeSet<String>,
+    grpc_clusters: SortedSet<String>,
     istio: IstioNames,
 }
 
@@ -108,7 +107,7 @@ impl Proxy {
 
     /// Gives each cluster the name of the service that has it as its backend.
     fn name_services(&mut self, operations: &[KnownOperation]) {
-        for (name, cluster) in &mut self.clusters {
+        for (name, cluster) in self.clusters.iter_mut() {
             if let Some(service) = KnownOperation::service_behind(operations, name) {
                 cluster.service.aliases = vec![service];
             }
@@ -123,9 +122,9 @@ impl Proxy {
     ) -> Result<Proxy, BadInput> {
         let mut proxy = Proxy {
             rules: Rules::new(routes::defaults(), known),
-            clusters: BTreeMap::new(),
-            tcp_clusters: BTreeSet::new(),
-            grpc_clusters: BTreeSet::new(),
+            clusters: SortedMap::new(),
+            tcp_clusters: SortedSet::new(),
+            grpc_clusters: SortedSet::new(),
             istio,
         };
         for (file, document) in documents.iter().enumerate() {
@@ -239,8 +238,8 @@ impl Proxy {
     }
 
     /// The clusters that get requests; all of them if the routes are elsewhere.
-    fn services(&self) -> BTreeSet<&str> {
-        let mut used: BTreeSet<&str> = self.rules.callees().collect();
+    fn services(&self) -> SortedSet<&str> {
+        let mut used: SortedSet<&str> = self.rules.callees().collect();
         used.extend(self.tcp_clusters.iter().map(String::as_str));
         if used.is_empty() {
             used.extend(self.clusters.keys().map(String::as_str));
@@ -299,7 +298,7 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
             .chain([&service.name])
             .for_each(|name| declared.add(name, &service.name));
     }
-    let positions: BTreeMap<String, usize> =
+    let positions: SortedMap<String, usize> =
         found.services.iter().map(|service| service.name.clone()).zip(0..).collect();
     for name in &services {
         let bare = DeclaredService {

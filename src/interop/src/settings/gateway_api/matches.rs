@@ -1,6 +1,6 @@
 //! The matches of HTTPRoutes. The most specific one takes a request, wherever it stands.
 
-use std::collections::BTreeSet;
+use hms_machine::sorted::SortedSet;
 
 use super::GROUP;
 use crate::document::{Data, Document, Id, Node};
@@ -53,11 +53,11 @@ fn compete(one: Node<'_>, other: Node<'_>) -> bool {
     ["parentRefs", "hostnames"].into_iter().all(|key| {
         let [one, other] = [one, other].map(|route| {
             let items = route.at(&["spec", key]).into_iter().flat_map(Node::items);
-            BTreeSet::from_iter(items.filter_map(|parent_or_host| {
+            SortedSet::from_iter(items.filter_map(|parent_or_host| {
                 parent_or_host.get("name").unwrap_or(parent_or_host).as_str()
             }))
         });
-        let has_wildcard = one.union(&other).any(|name| name.starts_with('*'));
+        let has_wildcard = one.iter().chain(&other).any(|name| name.starts_with('*'));
         one.is_empty() || other.is_empty() || has_wildcard || !one.is_disjoint(&other)
     })
 }

@@ -7,10 +7,10 @@ mod matches;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use hms_machine::protocol::Protocol;
+use hms_machine::sorted::SortedSet;
 use hms_settings::Part::HttpRoute;
 
 use super::kubernetes::{Editor, Manifests};
@@ -92,7 +92,7 @@ fn read_rules(
             |parent: &Node<'_>| parent.get("kind").and_then(Node::as_str) == Some("Service");
         let Some(list) = route.node.at(&["spec", "rules"]) else { continue };
         for rule in route.node.list_at(&["spec", "rules"])? {
-            let mut callees = BTreeSet::new();
+            let mut callees = SortedSet::new();
             for backend in rule.list_at(&["backendRefs"])? {
                 let text = |key| backend.find(&[key])?.map(Node::text).transpose();
                 let namespace = text("namespace")?.or(route.namespace);

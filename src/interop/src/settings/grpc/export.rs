@@ -1,9 +1,8 @@
 //! Writes changes into the entries of their methods. An entry that other methods share is split.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::Duration;
 use hms_machine::protocol::{ErrorStatus, Wire};
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_settings::Part::{GrpcChannel, GrpcMethod};
 
 use super::{ATTEMPTS_MAX, CONDITIONS, Name, SPREAD, entries, read, recognize, status_codes};
@@ -29,7 +28,7 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
     let mut configs = Vec::new();
     for document in &originals {
         let entries = document.roots().next().map(entries).transpose()?;
-        configs.push(BTreeMap::from_iter(entries.unwrap_or_default()));
+        configs.push(SortedMap::from_iter(entries.unwrap_or_default()));
     }
     let services = Names::new(request.calls.iter().map(|call| call.to.as_str()));
     let locate = |call: &Call, key: &str| locate(request, &configs, &services, call, key);
@@ -76,7 +75,7 @@ fn callee(target: &Target<Site>) -> Option<KnownOperation> {
 
 fn locate(
     request: &Request<'_>,
-    configs: &[BTreeMap<Name, Node<'_>>],
+    configs: &[SortedMap<Name, Node<'_>>],
     services: &Names,
     call: &Call,
     key: &str,
@@ -98,7 +97,7 @@ fn locate(
         })
     };
     let is_general =
-        |config: &BTreeMap<Name, _>| config.is_empty() || config.contains_key(&Name::default());
+        |config: &SortedMap<Name, _>| config.is_empty() || config.contains_key(&Name::default());
     let (file, named) = find(&|name| !name.service.is_empty() && name.service == traced.service)
         .or_else(|| find(&|name| services.find(name.short()) == Some(&call.to)))
         .or_else(|| {
@@ -138,7 +137,7 @@ impl Editor<'_> {
     fn write(
         &mut self,
         targets: Vec<&mut Target<Site>>,
-        config: &BTreeMap<Name, Node<'_>>,
+        config: &SortedMap<Name, Node<'_>>,
     ) -> Result<(), BadInput> {
         // Names that have the same entry and the same changes stay together.
         let mut groups: Vec<(Option<Node>, Vec<&mut Target<Site>>)> = Vec::new();
@@ -178,7 +177,7 @@ impl Editor<'_> {
     fn own_entry(
         &mut self,
         original: Option<Node<'_>>,
-        names: &BTreeSet<Name>,
+        names: &SortedSet<Name>,
     ) -> Result<Id, BadInput> {
         let mut copy = vec![("name".to_owned(), Data::list(names.iter().map(name_data)))];
         if let Some(original) = original {
@@ -322,7 +321,7 @@ impl Editor<'_> {
         }
         if codes.is_empty() {
             self.document.remove(entry, &["retryPolicy"]);
-        } else if BTreeSet::from_iter(&codes) != BTreeSet::from_iter(&old_codes) {
+        } else if SortedSet::from_iter(&codes) != SortedSet::from_iter(&old_codes) {
             let data = |code: String| code.parse::<u32>().map_or_else(|_| code.into(), Data::from);
             self.document.set(
                 policy,

@@ -13,10 +13,9 @@ mod export;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::Duration;
 use hms_machine::protocol::{ErrorStatus, Protocol};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 pub(super) use self::export::export;
 use super::recorder::{FOR_EVER, Operations, Recorder, drop_inert, note, protocol_of};
@@ -133,12 +132,12 @@ type Method<'a> = (Name, &'a KnownOperation);
 struct Callees<'a> {
     operations: &'a Operations,
     /// For a name with or without its method, the operations of each service.
-    by_name: BTreeMap<Name, BTreeMap<&'a str, Vec<Method<'a>>>>,
+    by_name: SortedMap<Name, SortedMap<&'a str, Vec<Method<'a>>>>,
 }
 
 impl<'a> Callees<'a> {
     fn new(operations: &'a Operations) -> Self {
-        let mut callees = Callees { operations, by_name: BTreeMap::new() };
+        let mut callees = Callees { operations, by_name: SortedMap::new() };
         for known in operations.by_service.values().flatten() {
             let name = Name::of_path(known.wire.path.as_deref().unwrap_or(""));
             if name.service.is_empty() {
@@ -153,7 +152,7 @@ impl<'a> Callees<'a> {
     }
 
     /// The calls that get the entry of `name`, in a config with these names.
-    fn scopes(&self, name: &Name, names: &BTreeSet<&Name>) -> Vec<Scope> {
+    fn scopes(&self, name: &Name, names: &SortedSet<&Name>) -> Vec<Scope> {
         let scope = |to: &str, operation: &str| Scope::Calls {
             from: None,
             to: Some(to.to_owned()),
@@ -190,7 +189,7 @@ fn error_code(operations: &[KnownOperation]) -> &'static str {
 
 /// Each name of a config with its entry of `methodConfig`.
 fn entries(root: Node<'_>) -> Result<Vec<(Name, Node<'_>)>, BadInput> {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let mut entries = Vec::new();
     for entry in root.list_at(&["methodConfig"])? {
         for node in entry.list_at(&["name"])? {
@@ -210,12 +209,12 @@ fn read_config(
     found: &mut SystemSettings,
 ) -> Result<(), BadInput> {
     let entries = entries(root)?;
-    let with_deadline = BTreeSet::from_iter(
+    let with_deadline = SortedSet::from_iter(
         entries.iter().filter(|(_, entry)| entry.get("timeout").is_some()).map(|(name, _)| name),
     );
-    let names = BTreeSet::from_iter(entries.iter().map(|(name, _)| name));
+    let names = SortedSet::from_iter(entries.iter().map(|(name, _)| name));
     let first_note = found.notes.len();
-    let mut services = BTreeSet::new();
+    let mut services = SortedSet::new();
     if let Some((_, entry)) = entries.iter().find(|(name, _)| name.service.is_empty()) {
         record_known_errors(*entry, callees.operations, found)?;
     }
@@ -248,7 +247,7 @@ fn read_config(
         }
     }
     // An entry with several names has given its notes for each.
-    let mut noted = BTreeSet::new();
+    let mut noted = SortedSet::new();
     let notes = found.notes.split_off(first_note);
     found.notes.extend(notes.into_iter().filter(|note| noted.insert(note.clone())));
     services.retain(|name| {
@@ -310,7 +309,7 @@ fn record_known_errors(
     found: &mut SystemSettings,
 ) -> Result<(), BadInput> {
     let Some(policy) = entry.get("retryPolicy") else { return Ok(()) };
-    let codes = BTreeSet::from_iter(status_codes(policy)?);
+    let codes = SortedSet::from_iter(status_codes(policy)?);
     for (service, known) in &operations.by_service {
         let is_on = codes.contains(error_code(known));
         if is_on != codes.contains("UNKNOWN") && protocol_of(known) == Some(Protocol::Grpc) {
@@ -344,7 +343,7 @@ fn record_retries(
     let factor = required("backoffMultiplier")?;
     recorder.real("retry.factor", factor.number()?, Some(factor.place()));
     let place = required("retryableStatusCodes")?.place();
-    let codes = BTreeSet::from_iter(status_codes(policy)?);
+    let codes = SortedSet::from_iter(status_codes(policy)?);
     for key in ["retry.refusals", "retry.resets", "retry.unavailable"] {
         recorder.switch(key, codes.contains("UNAVAILABLE"), Some(place.clone()));
     }

@@ -2,11 +2,11 @@
 //!
 //! Source: the configuration manual of HAProxy 2.6, sections 4 and 5.2.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use hms_machine::Duration;
 use hms_machine::protocol::Wire;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::exemptions::Exemptions;
 use super::retries::WAIT_FOR_BODY;
@@ -220,8 +220,8 @@ pub(super) fn resolve<'a>(
     found: &mut SystemSettings,
 ) -> Result<Vec<Backend<'a>>, BadInput> {
     let mut latest_defaults = Options::default();
-    let mut named_defaults = BTreeMap::new();
-    let mut frontends: BTreeMap<&str, Vec<Rc<Exemptions>>> = BTreeMap::new();
+    let mut named_defaults = SortedMap::new();
+    let mut frontends: SortedMap<&str, Vec<Rc<Exemptions>>> = SortedMap::new();
     let mut backends = Vec::new();
     for section in sections {
         let header = &section.header;
@@ -254,7 +254,7 @@ pub(super) fn resolve<'a>(
             exemptions,
             frontends: Vec::new(),
         };
-        let mut routed = BTreeSet::new();
+        let mut routed = SortedSet::new();
         for line in &section.lines {
             read_line(line, &mut backend, found)?;
             if line.word(0) == "use_backend" {
@@ -285,7 +285,7 @@ pub(super) fn resolve<'a>(
             backends.push(backend);
         }
     }
-    let mut names = BTreeSet::new();
+    let mut names = SortedSet::new();
     for backend in &mut backends {
         backend.frontends = frontends.remove(backend.section.header.word(1)).unwrap_or_default();
         backend.is_entry |= !backend.frontends.is_empty();

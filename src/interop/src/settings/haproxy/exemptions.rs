@@ -3,9 +3,8 @@
 //! Only method and path of an operation are known, so a condition may be undecided: `None`.
 //! Source: the configuration manual of HAProxy 2.6, sections 7.1, 7.2 and 7.4.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::protocol::{Protocol, Wire};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::syntax::{Line, Section};
 use crate::route::is_parameter;
@@ -15,9 +14,9 @@ use crate::settings::paths::{all, any, compare, expression_of};
 #[derive(Debug, Default)]
 pub(super) struct Exemptions<'a> {
     pub(super) rules: Vec<&'a Line<'a>>,
-    pub(super) acls: BTreeMap<&'a str, Vec<&'a Line<'a>>>,
+    pub(super) acls: SortedMap<&'a str, Vec<&'a Line<'a>>>,
     /// The words of all other lines, which may name an ACL for another purpose.
-    other_words: BTreeSet<&'a str>,
+    other_words: SortedSet<&'a str>,
     /// Whether a server may see another path than these rules do.
     pub(super) rewrites_paths: bool,
 }
@@ -48,7 +47,7 @@ impl<'a> Exemptions<'a> {
 
     /// The rules, and the ACLs that only they name.
     pub(super) fn lines(&self) -> impl Iterator<Item = &'a Line<'a>> {
-        let named: BTreeSet<&str> = self.rules.iter().flat_map(|rule| names_in(rule)).collect();
+        let named: SortedSet<&str> = self.rules.iter().flat_map(|rule| names_in(rule)).collect();
         let own = (self.acls.iter())
             .filter(move |(name, _)| named.contains(*name) && !self.other_words.contains(*name));
         own.flat_map(|(_, lines)| lines).chain(&self.rules).copied()
@@ -58,7 +57,7 @@ impl<'a> Exemptions<'a> {
     pub(super) fn exempts(&self, wire: &Wire) -> Option<bool> {
         let path = wire.path.as_deref().filter(|_| !self.rewrites_paths);
         let mut matcher =
-            Matcher { exemptions: self, method: method_of(wire), path, named: BTreeMap::new() };
+            Matcher { exemptions: self, method: method_of(wire), path, named: SortedMap::new() };
         any(self.rules.iter().map(|rule| match rule.word(2) {
             _ if rule.is_conditional => None,
             "" => Some(true),
@@ -87,7 +86,7 @@ struct Matcher<'a> {
     method: Option<&'a str>,
     path: Option<&'a str>,
     /// The named ACLs that were evaluated, since each may be long and be used often.
-    named: BTreeMap<&'a str, Option<bool>>,
+    named: SortedMap<&'a str, Option<bool>>,
 }
 
 impl<'a> Matcher<'a> {

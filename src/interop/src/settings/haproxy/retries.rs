@@ -4,9 +4,8 @@
 //! new rule lists what is retried, so that it also protects writes that no trace shows. The user's
 //! own rules stay.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::protocol::{METHODS, Protocol, Wire};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::backends::{Backend, CONDITIONS};
 use super::exemptions::{method_of, path_criterion};
@@ -27,7 +26,7 @@ pub(super) struct Plan {
 }
 
 /// Keys of [`RESENDS`] that are on.
-type Resends = BTreeSet<&'static str>;
+type Resends = SortedSet<&'static str>;
 
 /// Takes the changes of conditions from the targets of one backend; `None` if none is written.
 pub(super) fn plan(
@@ -168,13 +167,13 @@ pub(super) fn may_have_body(wire: &Wire) -> bool {
 
 /// The lines that exempt all but `retried`; `None` if they would miss a write among `spared`.
 fn limiting_rule(backend: &Backend<'_>, retried: &[Call], spared: &[Call]) -> Option<Vec<String>> {
-    let spared_methods = BTreeSet::from_iter(spared.iter().map(|call| method_of(&call.wire)));
+    let spared_methods = SortedSet::from_iter(spared.iter().map(|call| method_of(&call.wire)));
     let is_free = |method| !spared_methods.contains(&None) && !spared_methods.contains(&method);
     let writes =
-        BTreeSet::from_iter(spared.iter().filter(|call| call.is_write).map(|call| &call.wire));
-    let mut terms = BTreeSet::new();
-    let mut paths: BTreeMap<Option<&str>, BTreeSet<String>> = BTreeMap::new();
-    for wire in BTreeSet::from_iter(retried.iter().map(|call| &call.wire)) {
+        SortedSet::from_iter(spared.iter().filter(|call| call.is_write).map(|call| &call.wire));
+    let mut terms = SortedSet::new();
+    let mut paths: SortedMap<Option<&str>, SortedSet<String>> = SortedMap::new();
+    for wire in SortedSet::from_iter(retried.iter().map(|call| &call.wire)) {
         if is_get(wire) && is_free(Some("GET")) && is_free(Some("HEAD")) {
             terms.insert("METH_GET".to_owned());
             continue;

@@ -4,9 +4,8 @@
 //! root namespace (`PushContext.destinationRule`). Rules for one host in one namespace are merged:
 //! the subsets of all, and the traffic policy of the oldest that has one (`mergeDestinationRule`).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::{GROUP, traffic};
 use crate::document::{Data, Document, Id, Node};
@@ -48,7 +47,7 @@ impl Destination {
             notes.push(ignore(text, other.node));
         }
         let mut layers = Vec::from_iter(owner.node.get("spec").map(|spec| (owner.file, spec.id())));
-        let mut subsets = BTreeSet::new();
+        let mut subsets = SortedSet::new();
         for rule in &rules {
             for subset in rule.node.list_at(&["spec", "subsets"])? {
                 if subsets.insert(subset.find(&["name"])?.and_then(Node::as_str)) {
@@ -82,11 +81,11 @@ fn host_of<'a>(rule: &Object<'a>) -> Result<&'a str, BadInput> {
 #[derive(Default)]
 pub(super) struct Destinations {
     /// By service or wildcard.
-    by_host: BTreeMap<String, Vec<Destination>>,
+    by_host: SortedMap<String, Vec<Destination>>,
     /// The hosts of rules with a `workloadSelector`.
-    selective: BTreeSet<String>,
+    selective: SortedSet<String>,
     /// The namespaces of services, as far as the files state them.
-    namespaces: BTreeMap<String, String>,
+    namespaces: SortedMap<String, String>,
     /// Whether a wildcard applies to some namespaces only.
     has_local_wildcard: bool,
 }
@@ -99,7 +98,7 @@ impl Destinations {
         let directory = &manifests.directory;
         let mut all =
             Destinations { namespaces: directory.namespaces.clone(), ..Destinations::default() };
-        let mut groups: BTreeMap<_, Vec<Object<'_>>> = BTreeMap::new();
+        let mut groups: SortedMap<_, Vec<Object<'_>>> = SortedMap::new();
         for rule in
             manifests.objects()?.into_iter().filter(|object| object.is(GROUP, "DestinationRule"))
         {

@@ -4,7 +4,7 @@
 //! rule is not merged with a wildcard one, so a change of all calls is repeated in each. Routes can
 //! differ between the services that call; DestinationRules cannot.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::{Destination, GROUP, Mesh, differences, routes, traffic};
 use crate::document::{Data, Id};
@@ -76,7 +76,7 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
 }
 
 /// The traffic policy of each pair of caller and callee.
-type Traffic = BTreeMap<(Option<String>, String), Policy>;
+type Traffic = SortedMap<(Option<String>, String), Policy>;
 
 fn read_traffic(mesh: &Mesh, plan: &Plan<'_>, manifests: &Manifests) -> Result<Traffic, BadInput> {
     let mut all = Traffic::new();
@@ -123,7 +123,7 @@ struct Writer<'a> {
     traffic: &'a Traffic,
     is_fragment: bool,
     /// The lists of routes that must get no further one.
-    canaries: BTreeSet<(usize, Id)>,
+    canaries: SortedSet<(usize, Id)>,
     export: Export,
 }
 
@@ -367,7 +367,7 @@ impl Writer<'_> {
     /// Edits the rules of a service that its callers get, and adds one for the other callers.
     fn write_traffic_policy(&mut self, callee: &str, hops: &[Hop]) -> Result<(), BadInput> {
         let mesh = self.before;
-        let mut groups = BTreeMap::new();
+        let mut groups = SortedMap::new();
         for hop in hops {
             let manifests = &self.editor.manifests;
             let own = mesh.destination(hop, manifests).filter(|rule| !rule.is_wildcard);

@@ -19,7 +19,7 @@ mod routes;
 mod tests;
 mod traffic;
 
-use std::collections::BTreeSet;
+use hms_machine::sorted::SortedSet;
 
 use self::destinations::{Destination, Destinations, ROOT};
 pub(super) use self::export::export;
@@ -109,10 +109,10 @@ impl Mesh {
         let wildcard = self.destinations.general("");
         let inherited = self.traffic(wildcard, "", manifests, &mut notes)?;
         found.settings.extend(inherited.settings(&Scope::ALL_CALLS, &traffic::defaults()));
-        let mut used = BTreeSet::from_iter(wildcard.map(identity));
+        let mut used = SortedSet::from_iter(wildcard.map(identity));
         let declared = found.services.iter().map(|service| &*service.name);
         let named = self.destinations.services().chain(self.rules.callees());
-        for service in BTreeSet::from_iter(declared.chain(named)) {
+        for service in SortedSet::from_iter(declared.chain(named)) {
             let rule = self.destinations.general(service);
             let policy = self.traffic(rule, service, manifests, &mut notes)?;
             if rule.map(identity) != wildcard.map(identity) || !policy.same_values(&inherited) {
@@ -126,7 +126,7 @@ impl Mesh {
             let text = "a DestinationRule for other hosts, or for callers in another namespace";
             notes.push(ignore(text, manifests.documents[file].node(spec)));
         }
-        found.notes.extend(BTreeSet::from_iter(notes));
+        found.notes.extend(SortedSet::from_iter(notes));
         Ok(())
     }
 }

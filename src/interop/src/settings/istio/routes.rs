@@ -1,9 +1,9 @@
 //! Timeouts and retries in the HTTP routes of VirtualServices.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use hms_machine::protocol::Protocol;
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_settings::Part::VirtualService;
 
 use super::GROUP;
@@ -48,7 +48,7 @@ pub(super) fn read_rules(
 ) -> Result<Rules, BadInput> {
     let mut rules = Rules::new(defaults(), known);
     for route in http_routes(objects)? {
-        let mut callees = BTreeSet::new();
+        let mut callees = SortedSet::new();
         for destination in route.node.list_at(&["route"])? {
             if let Some(host) = destination.find(&["destination", "host"])? {
                 callees.insert(directory.service_at(host.text()?, route.owner.namespace));
@@ -127,8 +127,8 @@ fn read_rule(
 
 /// The lists of routes that a gateway joins with others for the same host. It tries their catch-all
 /// routes last (`CombineVHostRoutes`), so a narrower copy would overtake the other lists.
-pub(super) fn joined_lists(objects: &[Object<'_>]) -> Result<BTreeSet<(usize, Id)>, BadInput> {
-    let mut by_host: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+pub(super) fn joined_lists(objects: &[Object<'_>]) -> Result<SortedSet<(usize, Id)>, BadInput> {
+    let mut by_host: SortedMap<_, SortedSet<_>> = SortedMap::new();
     for object in objects.iter().filter(|object| object.is(GROUP, "VirtualService")) {
         let Some(list) = object.node.at(&["spec", "http"]) else { continue };
         if bindings(&object.node.list_at(&["spec", "gateways"])?).at_gateway {
@@ -142,8 +142,8 @@ pub(super) fn joined_lists(objects: &[Object<'_>]) -> Result<BTreeSet<(usize, Id
 
 /// The lists of routes whose weights a Rollout of Argo sets. The Rollout fails its
 /// validation at a further route, or else leaves that route out of the canary.
-pub(super) fn canary_lists(objects: &[Object<'_>]) -> BTreeSet<(usize, Id)> {
-    let mut names = BTreeSet::new();
+pub(super) fn canary_lists(objects: &[Object<'_>]) -> SortedSet<(usize, Id)> {
+    let mut names = SortedSet::new();
     for rollout in objects.iter().filter(|object| object.is("argoproj.io", "Rollout")) {
         let path = ["spec", "strategy", "canary", "trafficRouting", "istio"];
         let Some(istio) = rollout.node.at(&path) else { continue };
@@ -201,7 +201,7 @@ fn read_match(node: Node<'_>, mut condition: Condition, has_callers: bool) -> Co
 
 /// The services that the conditions of a route select, if each selects whole services.
 fn callers(matches: &[Node<'_>], directory: &Directory) -> Result<Option<Vec<String>>, BadInput> {
-    let mut callers = BTreeSet::new();
+    let mut callers = SortedSet::new();
     for condition in matches {
         let labels = read_labels(*condition, &["sourceLabels"])?;
         // Without manifests, the label `app` is the name of a service.

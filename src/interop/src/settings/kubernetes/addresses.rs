@@ -2,10 +2,9 @@
 //!
 //! Values may hold passwords. They are only compared with the names of Services, never copied.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use base64::prelude::{BASE64_STANDARD, Engine};
 use hms_machine::protocol::Protocol;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::directory::{Directory, Workload};
 use super::objects::{Object, may_share_namespace};
@@ -50,28 +49,28 @@ type Key = (usize, Id);
 #[derive(Default)]
 pub(super) struct Addresses {
     /// The other services that each workload names.
-    pub(super) callees: BTreeMap<Key, BTreeSet<String>>,
+    pub(super) callees: SortedMap<Key, SortedSet<String>>,
     /// What a service speaks, by the scheme of an address.
-    pub(super) protocols: BTreeMap<String, Protocol>,
+    pub(super) protocols: SortedMap<String, Protocol>,
     /// The services that get all of a ConfigMap, or files of it.
-    pub(super) users: BTreeMap<Key, BTreeSet<String>>,
+    pub(super) users: SortedMap<Key, SortedSet<String>>,
     /// The names of the ConfigMaps that gave calls in this way.
-    with_calls: BTreeMap<Key, String>,
+    with_calls: SortedMap<Key, String>,
     /// The variables and flags whose address is unknown, and those that are settings.
-    unresolved: BTreeSet<String>,
-    settings: BTreeSet<String>,
-    missing_maps: BTreeSet<String>,
+    unresolved: SortedSet<String>,
+    settings: SortedSet<String>,
+    missing_maps: SortedSet<String>,
     /// The ConfigMaps that pods refer to, and the others that may matter.
-    given_maps: BTreeSet<Key>,
-    other_maps: BTreeSet<String>,
+    given_maps: SortedSet<Key>,
+    other_maps: SortedSet<String>,
     /// The variables whose value is the name of a service, and is not taken for an address.
-    mentions: BTreeSet<String>,
+    mentions: SortedSet<String>,
     /// The namespaces in the addresses of each service.
-    namespaces: BTreeMap<String, BTreeSet<String>>,
+    namespaces: SortedMap<String, SortedSet<String>>,
     /// The services that get a Secret whose addresses are not read.
-    with_secrets: BTreeSet<String>,
+    with_secrets: SortedSet<String>,
     /// The services with variables that may be addresses, and whose values the files lack.
-    pub(super) with_hidden: BTreeSet<String>,
+    pub(super) with_hidden: SortedSet<String>,
 }
 
 impl Addresses {
@@ -80,7 +79,7 @@ impl Addresses {
         directory: &Directory,
         documents: &[Document],
     ) -> Addresses {
-        let mut maps: BTreeMap<&str, Vec<Object<'_>>> = BTreeMap::new();
+        let mut maps: SortedMap<&str, Vec<Object<'_>>> = SortedMap::new();
         for object in objects.iter().filter(|object| object.is("", "ConfigMap")) {
             maps.entry(object.name).or_default().push(*object);
         }
@@ -159,7 +158,7 @@ impl Addresses {
 /// Reads the addresses of one workload.
 struct Pod<'a, 'b> {
     all: &'b mut Addresses,
-    maps: &'b BTreeMap<&'a str, Vec<Object<'a>>>,
+    maps: &'b SortedMap<&'a str, Vec<Object<'a>>>,
     secrets: &'b [Object<'a>],
     directory: &'b Directory,
     service: &'b str,
@@ -231,7 +230,7 @@ impl<'a> Pod<'a, '_> {
     }
 
     /// The values of a Secret, if it is among the files.
-    fn secret(&self, name: Option<Node<'_>>) -> Option<BTreeMap<&'a str, String>> {
+    fn secret(&self, name: Option<Node<'_>>) -> Option<SortedMap<&'a str, String>> {
         let name = name?.as_str()?;
         let namespace = self.workload.namespace.as_deref();
         let mut namesakes = self.secrets.iter().filter(|secret| secret.name == name);

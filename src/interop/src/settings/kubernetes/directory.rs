@@ -3,9 +3,8 @@
 //! The workloads behind one Service, such as two versions of a program, are one service with that
 //! Service's name.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::protocol::Protocol;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::namespaces::Namespaces;
 use super::objects::{Object, may_share_namespace};
@@ -14,7 +13,7 @@ use crate::document::{Document, Id, Node};
 use crate::error::BadInput;
 use crate::settings::names::{self, Names};
 
-pub(in crate::settings) type Labels = BTreeMap<String, String>;
+pub(in crate::settings) type Labels = SortedMap<String, String>;
 
 /// Labels whose value is often the name of a service in traces.
 const NAME_LABELS: [&str; 4] =
@@ -84,7 +83,7 @@ pub(in crate::settings) struct Host {
     /// Whether all its ports are declared as something else than HTTP.
     pub(in crate::settings) is_opaque: bool,
     /// What each of its ports speaks.
-    pub(super) protocols: BTreeSet<Option<Protocol>>,
+    pub(super) protocols: SortedSet<Option<Protocol>>,
     /// Whether it asks for calls to stay near their callers.
     pub(in crate::settings) has_locality: bool,
     /// The index of its document.
@@ -96,7 +95,7 @@ pub(in crate::settings) struct Host {
     targets: Vec<String>,
     pub(super) selector: Labels,
     /// The services whose pods it selects.
-    pub(super) apps: BTreeSet<String>,
+    pub(super) apps: SortedSet<String>,
 }
 
 /// A service of the model.
@@ -105,20 +104,20 @@ pub(super) struct App {
     pub(super) workloads: Vec<Workload>,
     /// Its Services, the one that names it first.
     pub(super) hosts: Vec<Host>,
-    pub(super) aliases: BTreeSet<String>,
+    pub(super) aliases: SortedSet<String>,
 }
 
 /// The services in manifests.
 #[derive(Clone, Debug, Default)]
 pub(in crate::settings) struct Directory {
-    pub(super) apps: BTreeMap<String, App>,
+    pub(super) apps: SortedMap<String, App>,
     /// For the name of a Service, the namespace and the service of each that has it.
-    hosts: BTreeMap<String, Vec<(Option<String>, String)>>,
+    hosts: SortedMap<String, Vec<(Option<String>, String)>>,
     /// The services with pods that have a label.
-    by_label: BTreeMap<(String, String), BTreeSet<String>>,
+    by_label: SortedMap<(String, String), SortedSet<String>>,
     names: Names,
     /// The namespace of each service, if any object states it.
-    pub(in crate::settings) namespaces: BTreeMap<String, String>,
+    pub(in crate::settings) namespaces: SortedMap<String, String>,
 }
 
 impl Directory {
@@ -191,7 +190,7 @@ impl Directory {
 
     /// Gives each service the other names that only it has.
     fn add_aliases(&mut self) {
-        let mut owners: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        let mut owners: SortedMap<String, SortedSet<String>> = SortedMap::new();
         for (name, app) in &self.apps {
             let of_workloads = app.workloads.iter().flat_map(|workload| {
                 NAME_LABELS
@@ -321,7 +320,7 @@ pub(super) fn selects(selector: &Labels, labels: &Labels) -> bool {
 
 /// For each Service, the indices of the workloads whose pods it selects.
 fn selected_workloads(hosts: &[Host], workloads: &[Workload]) -> Vec<Vec<usize>> {
-    let mut by_label: BTreeMap<(&String, &String), Vec<usize>> = BTreeMap::new();
+    let mut by_label: SortedMap<(&String, &String), Vec<usize>> = SortedMap::new();
     for (index, workload) in workloads.iter().enumerate() {
         workload.labels.iter().for_each(|label| by_label.entry(label).or_default().push(index));
     }
@@ -353,7 +352,7 @@ fn read_workloads(
     objects: &[Object<'_>],
     templates: &[(Object<'_>, Object<'_>)],
 ) -> Result<Vec<Workload>, BadInput> {
-    let mut autoscalers: BTreeMap<(&str, &str), Vec<&Object<'_>>> = BTreeMap::new();
+    let mut autoscalers: SortedMap<(&str, &str), Vec<&Object<'_>>> = SortedMap::new();
     for object in
         objects.iter().filter(|object| object.is("autoscaling", "HorizontalPodAutoscaler"))
     {
@@ -404,7 +403,7 @@ fn read_host(object: &Object<'_>, has_istio: bool) -> Result<Host, BadInput> {
         file: object.file,
         is_headless: object.node.at(&["spec", "clusterIP"]).and_then(Node::as_str) == Some("None"),
         targets: ports.iter().filter_map(target).collect(),
-        apps: BTreeSet::new(),
+        apps: SortedSet::new(),
         is_exposed: matches!(kind, Some("LoadBalancer" | "NodePort")),
         selector: read_labels(object.node, &["spec", "selector"])?,
     })

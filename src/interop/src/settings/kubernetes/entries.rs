@@ -1,6 +1,6 @@
 //! How users reach services: through a gateway of some pods, or without a proxy of the mesh.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::addresses::hosts;
 use super::directory::{Directory, Labels, read_labels, selects};
@@ -40,11 +40,11 @@ pub(in crate::settings) enum Entry {
 /// What routes and Services say about the ways to services.
 #[derive(Debug, Default)]
 pub(in crate::settings) struct Entries {
-    pub(in crate::settings) by_service: BTreeMap<String, Entry>,
+    pub(in crate::settings) by_service: SortedMap<String, Entry>,
     /// The services and wildcards whose calls in the mesh a VirtualService or an HTTPRoute routes.
-    pub(super) mesh_hosts: BTreeSet<String>,
+    pub(super) mesh_hosts: SortedSet<String>,
     /// The services to which an Ingress or one of [`OTHER_ROUTES`] leads.
-    pub(super) behind_ingress: BTreeSet<String>,
+    pub(super) behind_ingress: SortedSet<String>,
 }
 
 fn list<'a>(node: Node<'a>, path: &[&str]) -> Vec<Node<'a>> {
@@ -214,7 +214,7 @@ impl Entries {
 /// The pods of gateways.
 struct Gateways {
     /// By the name of a Gateway.
-    pods: BTreeMap<String, Option<u32>>,
+    pods: SortedMap<String, Option<u32>>,
     /// Those of Istio's own ingress gateway.
     default: Option<u32>,
     /// Whether the controller of Ingresses has sidecars.
@@ -228,13 +228,13 @@ impl Gateways {
         documents: &[Document],
     ) -> Result<Gateways, BadInput> {
         // A gateway's Deployment is often generated, so that the files have only its autoscaler.
-        let mut by_name = BTreeMap::new();
+        let mut by_name = SortedMap::new();
         for scaler in objects.iter().filter(|object| object.kind == "HorizontalPodAutoscaler") {
             let least = workloads::replica_range(scaler.node).ok().map(|(least, _)| least);
             by_name.extend(text(scaler.node, &["spec", "scaleTargetRef", "name"]).zip(least));
         }
-        let mut pods = BTreeMap::new();
-        let mut by_label: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        let mut pods = SortedMap::new();
+        let mut by_label: SortedMap<_, Vec<_>> = SortedMap::new();
         for workload in directory.apps.values().flat_map(|app| &app.workloads) {
             let replicas = workloads::read_replicas(workload, documents)?.max(1);
             by_name.insert(&workload.name, replicas);

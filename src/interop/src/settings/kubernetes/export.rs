@@ -4,7 +4,7 @@
 //! not made to overlap. Under an autoscaler, replicas become its `minReplicas`. The fragment is a
 //! strategic merge patch.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::directory::Workload;
 use super::edits::{self, Owner, Refusal};
@@ -38,9 +38,9 @@ pub(in crate::settings) struct Editor {
     /// The index of the document that takes new objects.
     additions: usize,
     /// The documents that Kustomize deploys, if it is used.
-    listed: Option<BTreeSet<usize>>,
+    listed: Option<SortedSet<usize>>,
     /// The kind and name of every object.
-    taken: BTreeSet<(String, String)>,
+    taken: SortedSet<(String, String)>,
 }
 
 impl Editor {
@@ -109,7 +109,10 @@ impl Editor {
         metadata.extend(namespace.map(|namespace| ("namespace", namespace.into())));
         // Beside its Service, the object gets the same namespace from Kustomize.
         let listed = self.listed.iter().flat_map(|listed| {
-            host.and_then(|host| listed.get(&host.file)).into_iter().chain(listed)
+            host.map(|host| &host.file)
+                .filter(|file| listed.contains(*file))
+                .into_iter()
+                .chain(listed)
         });
         let is_yaml = |file: &usize| !self.manifests.documents[*file].name().ends_with(".json");
         let file = listed.copied().find(is_yaml).unwrap_or(self.additions);
@@ -199,7 +202,7 @@ impl Editor {
         request: &Request<'_>,
         mut export: Export,
     ) -> Result<Export, BadInput> {
-        let mut by_service: BTreeMap<&str, BTreeMap<&str, &Setting>> = BTreeMap::new();
+        let mut by_service: SortedMap<&str, SortedMap<&str, &Setting>> = SortedMap::new();
         for change in request.changes {
             if let Scope::Service(service) = &change.scope {
                 by_service.entry(service).or_default().insert(&change.key, change);
@@ -212,7 +215,7 @@ impl Editor {
             let directory = &self.manifests.directory;
             let app = directory.find(service).and_then(|name| directory.apps.get(name));
             let workloads = app.map(|app| app.workloads.clone()).unwrap_or_default();
-            let mut refused = BTreeMap::new();
+            let mut refused = SortedMap::new();
             if self.has_untried_placement(request, service, &workloads)? {
                 for key in changes.keys() {
                     if matches!(edits::find(key), Some((_, Owner::Workload))) {
@@ -298,7 +301,7 @@ fn write_workloads(
     documents: &mut [Document],
     workloads: &[Workload],
     changes: &Policy,
-    refused: &mut BTreeMap<&str, Refusal>,
+    refused: &mut SortedMap<&str, Refusal>,
     export: &mut Export,
 ) -> Result<Policy, BadInput> {
     let mut running = Vec::new();
@@ -409,7 +412,7 @@ fn refused_in_patch<'a>(
     request: &Request<'_>,
     service: &str,
     changes: &'a Policy,
-) -> BTreeMap<&'a str, Refusal> {
+) -> SortedMap<&'a str, Refusal> {
     let scope = Scope::Service(service.to_owned());
     let after = |key| Some((key, request.after(&scope, key)?.clone()));
     let others = Policy::of([GRACE, PRE_STOP].into_iter().filter_map(after));

@@ -1,6 +1,6 @@
 //! The files that Kustomize deploys. A change in any other file would have no effect.
 
-use std::collections::BTreeSet;
+use hms_machine::sorted::SortedSet;
 
 use crate::document::{Document, Node};
 use crate::source::RENDERED;
@@ -25,16 +25,16 @@ fn normalize(path: &str) -> Vec<String> {
 
 /// The indices of the documents that a kustomization lists or a program has rendered; `None` if
 /// there is neither.
-pub(super) fn listed(documents: &[Document]) -> Option<BTreeSet<usize>> {
+pub(super) fn listed(documents: &[Document]) -> Option<SortedSet<usize>> {
     let mut paths = None;
     for document in documents.iter().filter(|document| is_kustomization(document.name())) {
         let resources = document.roots().filter_map(|root| root.get("resources"));
         let names = resources.flat_map(Node::items).filter_map(Node::as_str);
         let own = names.map(|name| normalize(&format!("{}/../{name}", document.name())));
-        paths.get_or_insert_with(BTreeSet::new).extend(own);
+        paths.get_or_insert_with(SortedSet::new).extend(own);
     }
     for document in documents.iter().filter(|document| document.name().ends_with(RENDERED)) {
-        paths.get_or_insert_with(BTreeSet::new).insert(normalize(document.name()));
+        paths.get_or_insert_with(SortedSet::new).insert(normalize(document.name()));
     }
     let paths = paths?;
     let is_listed = |file: &usize| paths.contains(&normalize(documents[*file].name()));

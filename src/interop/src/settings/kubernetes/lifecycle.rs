@@ -1,9 +1,8 @@
 //! Reads how the pods of a workload are replaced and ended, and what their readiness depends on.
 
-use std::collections::BTreeSet;
-
 use hms_machine::Duration;
 use hms_machine::protocol::Protocol;
+use hms_machine::sorted::SortedSet;
 use hms_settings::Part::Deployment;
 
 use super::Manifests;
@@ -178,7 +177,7 @@ fn sleep_of(words: &[&str]) -> Option<u32> {
 /// Those of a service's callees that its readiness probe seems to ask.
 pub(super) fn readiness_needs(
     container: Node<'_>,
-    callees: &BTreeSet<String>,
+    callees: &SortedSet<String>,
     manifests: &Manifests,
     notes: &mut Vec<Note>,
 ) -> Vec<String> {
@@ -194,7 +193,7 @@ pub(super) fn readiness_needs(
     let hosts = addresses
         .iter()
         .filter_map(|address| address.rsplit("://").next()?.split([':', '/', '.']).next());
-    let hosts = BTreeSet::from_iter(hosts);
+    let hosts = SortedSet::from_iter(hosts);
     let is_asked = |callee: &&String| {
         hosts.contains(callee.as_str())
             || (asks_stores && manifests.protocols.get(*callee) == Some(&Protocol::Tcp))

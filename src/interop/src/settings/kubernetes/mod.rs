@@ -39,9 +39,8 @@ mod unused;
 mod virtual_services;
 mod workloads;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::protocol::Protocol;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use self::addresses::Addresses;
 pub(super) use self::addresses::hosts;
@@ -70,7 +69,7 @@ pub(super) struct Manifests {
     pub(super) directory: Directory,
     pub(super) entries: Entries,
     addresses: Addresses,
-    protocols: BTreeMap<String, Protocol>,
+    protocols: SortedMap<String, Protocol>,
 }
 
 impl Manifests {
@@ -82,7 +81,7 @@ impl Manifests {
         let mut directory = Directory::new(&objects)?;
         let entries = Entries::read(&objects, &directory, &documents)?;
         let addresses = Addresses::read(&objects, &directory, &documents);
-        let called = BTreeSet::from_iter(addresses.callees.values().flatten().map(String::as_str));
+        let called = SortedSet::from_iter(addresses.callees.values().flatten().map(String::as_str));
         virtual_services::mark_idle(&objects, &mut directory, |service| {
             entries.by_service.get(service) != Some(&Entry::Direct)
                 && (entries.mesh_hosts.contains(service) || !called.contains(service))
@@ -207,7 +206,7 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
 
 /// Names the containers beside the main ones.
 fn note_sidecars(manifests: &Manifests) -> Option<Note> {
-    let mut sidecars = BTreeSet::new();
+    let mut sidecars = SortedSet::new();
     for (service, app) in &manifests.directory.apps {
         for workload in &app.workloads {
             let containers = workload.pod_list(&manifests.documents, "containers");
@@ -280,7 +279,7 @@ fn read_service(
         let text = format!("all workloads of {name} have the probes and limits of the first");
         notes.push(note(NoteKind::Assumed, text, container));
     }
-    let mut calls = BTreeSet::new();
+    let mut calls = SortedSet::new();
     let mut replicas = 0_u32;
     let mut least = 0_u32;
     let mut most = 0_u32;

@@ -2,7 +2,7 @@
 //!
 //! A scenario knows a service by its name alone, so nothing could tell which of them it means.
 
-use std::collections::BTreeMap;
+use hms_machine::sorted::SortedMap;
 
 use super::objects::Object;
 use crate::document::Node;
@@ -11,7 +11,7 @@ use crate::error::BadInput;
 /// The namespace of each name of a service, with the value that first gave it.
 #[derive(Default)]
 pub(super) struct Namespaces<'a> {
-    by_name: BTreeMap<String, (&'a str, Node<'a>)>,
+    by_name: SortedMap<String, (&'a str, Node<'a>)>,
 }
 
 impl<'a> Namespaces<'a> {
@@ -46,7 +46,7 @@ impl<'a> Namespaces<'a> {
     }
 
     /// The namespace of each service that states one.
-    pub(super) fn into_map(self) -> BTreeMap<String, String> {
+    pub(super) fn into_map(self) -> SortedMap<String, String> {
         self.by_name
             .into_iter()
             .map(|(name, (namespace, _))| (name, namespace.to_owned()))

@@ -1,6 +1,6 @@
 //! The objects in manifests, of any kind.
 
-use std::collections::BTreeMap;
+use hms_machine::sorted::SortedMap;
 
 use crate::document::{Document, Node};
 use crate::error::BadInput;
@@ -98,7 +98,7 @@ pub(super) fn objects<'a>(
         }
     }
     let mut objects: Vec<Object<'a>> = Vec::new();
-    let mut positions = BTreeMap::new();
+    let mut positions = SortedMap::new();
     for object in &all {
         let identity = (object.group(), object.kind, object.namespace, object.name);
         let position = *positions.entry(identity).or_insert(objects.len());

@@ -1,6 +1,6 @@
 //! The pods of a workload: where their template stands, and which container serves requests.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::objects::{Object, may_share_namespace};
 use crate::document::Node;
@@ -21,12 +21,12 @@ pub(super) fn templates<'a>(
     notes: &mut Vec<Note>,
 ) -> Vec<(Object<'a>, Object<'a>)> {
     let workloads = || objects.iter().copied().filter(Object::is_workload);
-    let mut by_name: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    let mut by_name: SortedMap<_, Vec<_>> = SortedMap::new();
     workloads().for_each(|workload| {
         by_name.entry((workload.kind, workload.name)).or_default().push(workload)
     });
     let mut pairs = Vec::new();
-    let mut replaced = BTreeSet::new();
+    let mut replaced = SortedSet::new();
     for workload in workloads() {
         let Some(reference) = workload.node.at(&["spec", "workloadRef"]) else {
             pairs.push((workload, workload));

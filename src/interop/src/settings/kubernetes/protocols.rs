@@ -2,9 +2,8 @@
 //!
 //! Source: "Protocol Selection" in Istio's documentation, and the programs' default ports.
 
-use std::collections::BTreeMap;
-
 use hms_machine::protocol::Protocol;
+use hms_machine::sorted::SortedMap;
 
 use super::{Addresses, Directory};
 use crate::document::{Document, Node};
@@ -43,8 +42,8 @@ pub(super) fn read(
     addresses: &Addresses,
     directory: &Directory,
     documents: &[Document],
-) -> BTreeMap<String, Protocol> {
-    let mut all = BTreeMap::new();
+) -> SortedMap<String, Protocol> {
+    let mut all = SortedMap::new();
     for (name, app) in &directory.apps {
         let ports = app.hosts.first().map(|host| &host.protocols).filter(|all| all.len() == 1);
         let container = app.workloads.first().map(|workload| workload.container(documents));

@@ -1,6 +1,6 @@
 //! Names the objects and keys of manifests that no reader has used.
 
-use std::collections::BTreeSet;
+use hms_machine::sorted::SortedSet;
 
 use super::Manifests;
 use super::objects::{Object, WORKLOADS};
@@ -51,8 +51,8 @@ pub(in crate::settings) fn report(
 ) -> Result<(), BadInput> {
     let apps = &manifests.directory.apps;
     let workloads = apps.values().flat_map(|app| &app.workloads);
-    let attached: BTreeSet<_> = workloads.filter_map(|workload| workload.autoscaler).collect();
-    let mut harmless = BTreeSet::new();
+    let attached: SortedSet<_> = workloads.filter_map(|workload| workload.autoscaler).collect();
+    let mut harmless = SortedSet::new();
     for object in manifests.objects()? {
         let kind = object.kind.escape_debug().to_string();
         if !object.is_workload() && !READ.contains(&(object.group(), object.kind)) {

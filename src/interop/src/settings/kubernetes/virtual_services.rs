@@ -2,7 +2,7 @@
 //!
 //! Source: `mergeHTTPRoutes` in Istio's `pilot/pkg/model`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::directory::{Directory, Labels, read_labels, selects};
 use super::objects::{Object, may_share_namespace};
@@ -30,14 +30,14 @@ pub(in crate::settings) fn http_routes<'a>(
     objects: &[Object<'a>],
 ) -> Result<Vec<HttpRoute<'a>>, BadInput> {
     let all = || objects.iter().copied().filter(|object| object.is(ISTIO, "VirtualService"));
-    let mut delegates: BTreeMap<&str, Vec<Object<'a>>> = BTreeMap::new();
+    let mut delegates: SortedMap<&str, Vec<Object<'a>>> = SortedMap::new();
     for object in all() {
         if object.node.list_at(&["spec", "hosts"])?.is_empty() {
             delegates.entry(object.name).or_default().push(object);
         }
     }
     let mut routes = Vec::new();
-    let mut named = BTreeSet::new();
+    let mut named = SortedSet::new();
     for root in all() {
         for node in root.node.list_at(&["spec", "http"])? {
             let text = |key| node.at(&["delegate", key]).and_then(Node::as_str);
@@ -97,7 +97,7 @@ pub(super) fn mark_idle(
     let service = |node: Node<'_>, namespace| {
         Some(directory.service_at(node.get("host")?.as_str()?, namespace))
     };
-    let mut subsets = BTreeMap::new();
+    let mut subsets = SortedMap::new();
     for rule in objects.iter().filter(|object| object.is(ISTIO, "DestinationRule")) {
         let host = rule.node.get("spec").and_then(|spec| service(spec, rule.namespace));
         for subset in rule.node.list_at(&["spec", "subsets"])? {
@@ -106,7 +106,7 @@ pub(super) fn mark_idle(
             }
         }
     }
-    let mut selectors: BTreeMap<String, BTreeSet<Labels>> = BTreeMap::new();
+    let mut selectors: SortedMap<String, SortedSet<Labels>> = SortedMap::new();
     for route in http_routes(objects)?.iter().filter(|route| !route.is_exception()) {
         for destination in route.destinations()? {
             let Some(name) = service(destination, route.owner.namespace) else { continue };

@@ -1,6 +1,6 @@
 //! Gives each operation the timeouts and retries of its location.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::attempts;
 use super::locations::Passage;
@@ -118,17 +118,17 @@ impl Calls<'_> {
         }
 
         // Several directives can share a line.
-        let starts: BTreeSet<usize> = followed.iter().map(|own| own.span().start).collect();
+        let starts: SortedSet<usize> = followed.iter().map(|own| own.span().start).collect();
         let others =
             route.location.children().iter().filter(|own| !starts.contains(&own.span().start));
-        let shared: BTreeSet<Place> = others.map(Directive::place).collect();
+        let shared: SortedSet<Place> = others.map(Directive::place).collect();
         let lines = followed.into_iter().map(Directive::place);
         coverage.followed.extend(lines.filter(|line| !shared.contains(line)));
     }
 
     /// Lists the locations that may give a traced path other values than the model does.
     fn list_undecided(&self, passages: &[Passage], coverage: &mut Coverage) {
-        let mut keys: BTreeMap<usize, BTreeSet<&'static str>> = BTreeMap::new();
+        let mut keys: SortedMap<usize, SortedSet<&'static str>> = SortedMap::new();
         let operations = self.known.iter().zip(passages);
         for (_, passage) in operations.filter(|(operation, _)| operation.wire.path.is_some()) {
             for &position in passage.taken.iter().chain(&passage.undecided) {

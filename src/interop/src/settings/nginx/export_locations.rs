@@ -4,10 +4,9 @@
 //! needs it gets a location within that one, which inherits its headers, limits and access rules.
 //! Paths that no trace shows then keep their settings.
 
-use std::collections::BTreeMap;
-
 use hms_machine::protocol::Wire;
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 use hms_settings::Part::NginxLocation;
 
 use super::export::add_after;
@@ -283,7 +282,7 @@ impl Locations<'_> {
 
     /// Gives each need that still has arguments a location of its own.
     fn write_nested(&mut self, route: &Route<'_>, needs: &mut [Need<'_>]) {
-        let mut nested = BTreeMap::new();
+        let mut nested = SortedMap::new();
         for position in 0..needs.len() {
             let arguments = needs[position].arguments.clone();
             if arguments.iter().all(Option::is_none) {

@@ -3,9 +3,8 @@
 //! An `include` is followed if it names files that were given. A file that nothing includes and
 //! that has no `http` block is read as if it stood in the first one.
 
-use std::collections::BTreeMap;
-
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 use hms_settings::Part::NginxLocation;
 
 use super::locations::Pattern;
@@ -117,7 +116,7 @@ pub(super) fn resolve<'a>(
     let mut walker = Walker {
         files,
         is_included: vec![false; files.len()],
-        matches: BTreeMap::new(),
+        matches: SortedMap::new(),
         visited: 0,
         http: None,
         result: Routes::default(),
@@ -140,7 +139,7 @@ struct Walker<'a, 'b> {
     files: &'a [File<'a>],
     is_included: Vec<bool>,
     /// The files of each pattern of `include`.
-    matches: BTreeMap<&'a str, Vec<usize>>,
+    matches: SortedMap<&'a str, Vec<usize>>,
     visited: usize,
     /// What the first `http` block passes on.
     http: Option<Inherited<'a>>,

@@ -2,11 +2,11 @@
 //!
 //! Sources: the documentation of `ngx_http_upstream_module` and `ngx_http_proxy_module`.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use hms_machine::Duration;
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 
 use super::routes::{KEYWORDS, Route, Routes, Upstream};
 use super::syntax::{Directive, parse_time};
@@ -91,9 +91,9 @@ pub(super) fn has_word(directive: &Directive<'_>, text: &str) -> bool {
 pub(super) fn group<'a>(
     all: &'a Routes<'a>,
     found: &mut SystemSettings,
-) -> Result<BTreeMap<String, Service<'a>>, BadInput> {
-    let mut services: BTreeMap<String, Service> = BTreeMap::new();
-    let mut upstreams = BTreeMap::new();
+) -> Result<SortedMap<String, Service<'a>>, BadInput> {
+    let mut services: SortedMap<String, Service> = SortedMap::new();
+    let mut upstreams = SortedMap::new();
     for upstream in &all.upstreams {
         let name = upstream.block.word(1);
         if name.is_empty() || name.contains(|sign: char| sign.is_control() || sign == '$') {
@@ -119,7 +119,7 @@ pub(super) fn group<'a>(
         let is_special = route.location.word(1).starts_with(['~', '=', '@']);
         (is_special, route.upgrades, words[words.len() - 1].text.len())
     });
-    let mut addresses = BTreeMap::new();
+    let mut addresses = SortedMap::new();
     for route in routes {
         let url = route.pass.word(1);
         let (scheme, address) = url.split_once("://").unwrap_or(("", url));
@@ -150,7 +150,7 @@ pub(super) fn group<'a>(
 fn name_address<'a>(
     scheme: &str,
     address: &'a str,
-    taken: &mut BTreeMap<String, (&'a str, u16)>,
+    taken: &mut SortedMap<String, (&'a str, u16)>,
 ) -> Option<String> {
     let stated = address.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse().ok()?)));
     let (host, port) = stated.unwrap_or((address, if scheme.ends_with('s') { 443 } else { 80 }));

@@ -3,7 +3,7 @@
 //! Sources: gunicorn's "Settings", uWSGI's manual page, and Puma's `configuration.rb`. PHP-FPM reads
 //! no variable itself, but images name theirs after `pm.max_children`.
 
-use std::collections::BTreeMap;
+use hms_machine::sorted::SortedMap;
 
 use super::spring::{THREADS, plain, tomcat};
 use super::{Found, Pool, Stated, count, record};
@@ -14,7 +14,7 @@ const ASYNCHRONOUS: &str = "each asynchronous worker serves many requests";
 const IN_FILE: &str = "the server's configuration file may change it";
 
 struct Container {
-    variables: BTreeMap<String, Stated>,
+    variables: SortedMap<String, Stated>,
     /// Of `command` and `args`, also within a line for a shell.
     words: Vec<Stated>,
 }
@@ -159,7 +159,7 @@ fn spring(container: &Container) -> Found {
     // A later source wins: the environment, the JVM's options, the arguments.
     let variables = container.variables.iter();
     let mut properties =
-        BTreeMap::from_iter(variables.map(|(key, value)| (plain(key), value.clone())));
+        SortedMap::from_iter(variables.map(|(key, value)| (plain(key), value.clone())));
     let options = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "JAVA_OPTS"];
     let options = options.into_iter().filter_map(|name| container.variables.get(name));
     for word in options.flat_map(split).chain(container.words.iter().cloned()) {

@@ -1,8 +1,7 @@
 //! Writes changes into the instances that guard their calls, and adds those that are missing.
 //! Configs are edited only where one stands for all instances.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_settings::Part::Resilience4j;
 
 use super::instances::{self, Instance, application_name, callee_of};
@@ -118,11 +117,11 @@ fn retries_rejections(settings: &[Setting], scope: &Scope) -> bool {
 /// The services that get a fragment: all callers, unless the user has given files.
 fn fragment_callers<'a>(request: &Request<'a>) -> Vec<&'a str> {
     let calls = request.calls.iter().filter(|call| !call.is_load && request.files.is_empty());
-    Vec::from_iter(BTreeSet::from_iter(calls.map(|call| call.from.as_str())))
+    Vec::from_iter(SortedSet::from_iter(calls.map(|call| call.from.as_str())))
 }
 
 fn empty_files(request: &Request<'_>) -> Vec<Source> {
-    let mut taken = BTreeSet::new();
+    let mut taken = SortedSet::new();
     let file = |caller: &str| {
         let mut name = caller.replace(|sign: char| !sign.is_ascii_alphanumeric(), "-");
         while name.is_empty() || !taken.insert(name.clone()) {
@@ -138,7 +137,7 @@ struct Locator<'a> {
     applications: &'a [Application<'a>],
     /// The services and loads of the scenario.
     names: Names,
-    plain_names: BTreeMap<&'a str, String>,
+    plain_names: SortedMap<&'a str, String>,
     /// The callers, in the order of their fragments.
     fragments: Vec<&'a str>,
 }

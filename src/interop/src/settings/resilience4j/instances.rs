@@ -2,11 +2,11 @@
 //!
 //! Source: `CommonRetryConfigurationProperties` of resilience4j 2, and its siblings.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use hms_machine::Duration;
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 
 use super::properties::{Properties, Property, relaxed};
 use crate::error::BadInput;
@@ -32,7 +32,7 @@ const GENERAL: [&str; 10] =
     ["", "all", "common", "default", "external", "global", "http", "remote", "rest", "web"];
 
 /// The properties of an instance or a config, by relaxed name.
-type Table<'a> = BTreeMap<String, &'a Property>;
+type Table<'a> = SortedMap<String, &'a Property>;
 
 /// A circuit breaker, a retry or the like.
 #[derive(Debug)]
@@ -66,7 +66,7 @@ pub(in crate::settings) fn without_placeholder(text: &str) -> &str {
 /// code creates.
 pub(super) fn resolve<'a>(file: &'a Properties<'_>) -> Result<Vec<Instance<'a>>, BadInput> {
     // By module, whether it is a config, and name.
-    let mut tables: BTreeMap<(String, bool, &str), (&Property, Table)> = BTreeMap::new();
+    let mut tables: SortedMap<(String, bool, &str), (&Property, Table)> = SortedMap::new();
     for property in &file.all {
         let [first, kind, group, name, rest @ ..] = &property.path[..] else { continue };
         let is_config = match (relaxed(first).as_str(), relaxed(group).as_str()) {
@@ -78,7 +78,7 @@ pub(super) fn resolve<'a>(file: &'a Properties<'_>) -> Result<Vec<Instance<'a>>,
         let (_, table) = tables.entry(key).or_insert((property, Table::new()));
         table.extend(rest.first().map(|name| (relaxed(name), property)));
     }
-    let tables = BTreeMap::from_iter(
+    let tables = SortedMap::from_iter(
         tables.into_iter().map(|(key, (first, table))| (key, (first, Rc::new(table)))),
     );
     let mut instances: Vec<Instance> = Vec::new();

@@ -13,9 +13,8 @@ mod properties;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
-
 use hms_machine::Duration;
+use hms_machine::sorted::SortedSet;
 use hms_settings::Part::Resilience4j;
 
 pub(super) use self::export::export;
@@ -91,7 +90,7 @@ pub(super) fn is_of_profile(source: &Source, sources: &[&Source]) -> bool {
 /// Notes the properties that no instance has used, and placeholders in the others.
 fn note_unused(file: &Properties<'_>, found: &mut SystemSettings) {
     let known = Vec::from_iter(Resilience4j.fields().map(|field| field.name()));
-    let mut ignored = BTreeSet::new();
+    let mut ignored = SortedSet::new();
     for property in file
         .all
         .iter()
@@ -120,7 +119,7 @@ fn note_unused(file: &Properties<'_>, found: &mut SystemSettings) {
 
 fn read_application(file: &Properties<'_>, found: &mut SystemSettings) -> Result<(), BadInput> {
     let application = application_name(file);
-    let mut callees = BTreeSet::new();
+    let mut callees = SortedSet::new();
     let instances = instances::resolve(file)?;
     note_retried_rejections(&instances, found)?;
     for instance in instances {
@@ -179,7 +178,7 @@ fn note_retried_rejections(
         matches!(&*instance.kind, "bulkhead" | "circuitbreaker" | "ratelimiter")
     };
     let guarded =
-        BTreeSet::from_iter(instances.iter().filter(rejects).map(|instance| &instance.callee));
+        SortedSet::from_iter(instances.iter().filter(rejects).map(|instance| &instance.callee));
     for retry in instances.iter().filter(|instance| instance.kind == "retry") {
         let overlaps = guarded.contains(&retry.callee)
             || guarded.contains(&None)

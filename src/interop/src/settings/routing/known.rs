@@ -1,8 +1,7 @@
 //! What traces, a scenario and the files together say about the calls to each service.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::protocol::{Protocol, Wire};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use crate::note::{Note, NoteKind};
 use crate::settings::names::Names;
@@ -11,14 +10,14 @@ use crate::settings::{Call, KnownOperation, Scope, System, SystemSettings, Value
 /// Operations and protocols, by the names that services have in the files.
 #[derive(Clone, Debug, Default)]
 pub(in crate::settings) struct Known {
-    operations: BTreeMap<String, Vec<KnownOperation>>,
+    operations: SortedMap<String, Vec<KnownOperation>>,
     /// The services that no file declares, though a route may name them.
     undeclared: Names,
-    pub(in crate::settings) protocols: BTreeMap<String, Protocol>,
+    pub(in crate::settings) protocols: SortedMap<String, Protocol>,
     /// The services whose users pass no proxy.
-    pub(in crate::settings) direct: BTreeSet<String>,
+    pub(in crate::settings) direct: SortedSet<String>,
     /// The services whose users meet no route of a sidecar.
-    pub(in crate::settings) outside: BTreeSet<String>,
+    pub(in crate::settings) outside: SortedSet<String>,
 }
 
 /// The operations that a scenario calls.
@@ -73,7 +72,7 @@ impl Known {
         first: usize,
         found: &mut SystemSettings,
     ) {
-        let mut dropped = BTreeMap::new();
+        let mut dropped = SortedMap::new();
         for setting in found.settings.split_off(first) {
             let Scope::Calls { to: Some(to), .. } = &setting.scope else {
                 found.settings.push(setting);
@@ -88,7 +87,7 @@ impl Known {
             };
             if setting.place.is_some() && setting.value != Value::Switch(false) {
                 let entry = dropped.entry((to.clone(), obstacle.cause(), obstacle.fix()));
-                entry.or_insert((setting.place, BTreeSet::new())).1.insert(setting.key);
+                entry.or_insert((setting.place, SortedSet::new())).1.insert(setting.key);
             }
         }
         for ((to, cause, fix), (place, keys)) in dropped {

@@ -22,9 +22,8 @@ pub(super) mod testing;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use hms_machine::Duration;
+use hms_machine::sorted::SortedMap;
 
 pub(super) use self::conditions::{Condition, Fit, Methods, Paths};
 pub(super) use self::fields::{Dialect, Fields, Section, has_unmodelled_choice, lookup, select};
@@ -64,7 +63,7 @@ pub(super) fn is_of_routes(key: &str) -> bool {
 /// Parameters of a stack with their values, and the lines that state them.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Policy {
-    values: BTreeMap<String, (Value, Option<Place>)>,
+    values: SortedMap<String, (Value, Option<Place>)>,
 }
 
 impl Policy {

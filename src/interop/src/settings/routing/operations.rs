@@ -3,10 +3,9 @@
 //! **Contract.** A new route is a copy of one that the operation takes today. It stands before
 //! it, and matches a part of its requests. So every request is routed and rewritten as before.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::protocol::Wire;
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::conditions::{Fit, Methods, Paths, Template};
 use super::plan::is_rounded;
@@ -28,7 +27,7 @@ pub(in crate::settings) struct Branch<'a> {
     pub(in crate::settings) rule: &'a Rule,
     /// The only caller that it is for.
     pub(in crate::settings) caller: Option<String>,
-    pub(in crate::settings) conditions: BTreeSet<Narrowed>,
+    pub(in crate::settings) conditions: SortedSet<Narrowed>,
     pub(in crate::settings) values: Policy,
     pub(in crate::settings) calls: Vec<Hop>,
 }
@@ -92,7 +91,7 @@ impl<'a> Routed<'a> {
             (has_retries || key == "retry.attempts" || !key.starts_with("retry."))
                 && !values.is_some_and(|(wanted, written)| is_rounded(wanted, written))
         });
-        let mut ended = BTreeSet::new();
+        let mut ended = SortedSet::new();
         let mut reach = rules.met_by(caller, &call.callee);
         reach.retain(|other| {
             let list = (other.file, other.list);
@@ -165,7 +164,7 @@ pub(in crate::settings) fn branches<'a>(
     selects_callers: bool,
     export: &mut Export,
 ) -> Vec<Branch<'a>> {
-    let mut by_rule: BTreeMap<(usize, Id), Vec<Branch<'a>>> = BTreeMap::new();
+    let mut by_rule: SortedMap<(usize, Id), Vec<Branch<'a>>> = SortedMap::new();
     for hops in plan.by_callee().values() {
         let calls = hops.iter().flat_map(|hop| plan.calls(hop));
         let all = Vec::from_iter(calls.filter_map(|call| Routed::new(call, plan, rules)));
@@ -179,7 +178,7 @@ pub(in crate::settings) fn branches<'a>(
                         continue;
                     }
                 };
-                let conditions = BTreeSet::from_iter(narrow(rule, &wire));
+                let conditions = SortedSet::from_iter(narrow(rule, &wire));
                 if conditions.is_empty() {
                     let reason = format!(
                         "the route at {} rewrites the path, or may not match the operation; add \
@@ -207,7 +206,7 @@ pub(in crate::settings) fn branches<'a>(
         }
     }
     let mut branches = Vec::from_iter(by_rule.into_values().flatten());
-    let edited = BTreeSet::from_iter(branches.iter().map(|branch| branch.rule.unchanged_remark()));
+    let edited = SortedSet::from_iter(branches.iter().map(|branch| branch.rule.unchanged_remark()));
     export.remarks.retain(|remark| !edited.contains(remark));
     // Copies start from the routes as they were.
     branches.shared_sort_by_key(Branch::is_whole);

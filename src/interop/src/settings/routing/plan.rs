@@ -1,10 +1,9 @@
 //! What the changes of a request mean for each pair of caller and callee, and what became of them.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::Duration;
 use hms_machine::protocol::{Obstacle, Wire};
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::conditions::Template;
 use super::{Known, NO_TIMEOUT, Policy, is_of_routes, retry_on};
@@ -71,16 +70,16 @@ pub(in crate::settings) struct Plan<'a> {
     settings: Vec<&'a Setting>,
     first_change: usize,
     /// The positions of the settings of each scope.
-    index: BTreeMap<&'a Scope, Vec<usize>>,
+    index: SortedMap<&'a Scope, Vec<usize>>,
     system: System,
     is_fragment: bool,
     hops: Vec<Hop>,
     /// The calls to single operations, by the scope of their hop.
-    calls: BTreeMap<Scope, Vec<Hop>>,
+    calls: SortedMap<Scope, Vec<Hop>>,
     /// For each callee, the keys whose changes go only into the routes of single operations.
-    reads_only: BTreeMap<String, BTreeSet<&'static str>>,
+    reads_only: SortedMap<String, SortedSet<&'static str>>,
     /// Why changes of a hop were not written, by key.
-    refusals: BTreeMap<Scope, BTreeMap<String, String>>,
+    refusals: SortedMap<Scope, SortedMap<String, String>>,
 }
 
 /// What became of a change on the hops where it counts.
@@ -101,12 +100,12 @@ impl<'a> Plan<'a> {
         name_in_files: impl Fn(&str) -> String,
     ) -> Plan<'a> {
         let settings: Vec<&Setting> = request.baseline.iter().chain(request.changes).collect();
-        let mut index: BTreeMap<&Scope, Vec<usize>> = BTreeMap::new();
+        let mut index: SortedMap<&Scope, Vec<usize>> = SortedMap::new();
         for (position, setting) in settings.iter().enumerate() {
             index.entry(&setting.scope).or_default().push(position);
         }
-        let mut hops: BTreeMap<(&str, &str), Hop> = BTreeMap::new();
-        let mut calls: BTreeMap<Scope, Vec<Hop>> = BTreeMap::new();
+        let mut hops: SortedMap<(&str, &str), Hop> = SortedMap::new();
+        let mut calls: SortedMap<Scope, Vec<Hop>> = SortedMap::new();
         for call in request.calls {
             let is_inside = !call.is_load && !names::is_ingress(&call.from);
             let callee = name_in_files(&call.to);
@@ -141,8 +140,8 @@ impl<'a> Plan<'a> {
             is_fragment: request.files.is_empty(),
             hops: hops.into_values().collect(),
             calls,
-            reads_only: BTreeMap::new(),
-            refusals: BTreeMap::new(),
+            reads_only: SortedMap::new(),
+            refusals: SortedMap::new(),
         };
         for (callee, hops) in plan.by_callee() {
             plan.reads_only.insert(callee, plan.keys_for_reads(&hops));
@@ -165,9 +164,9 @@ impl<'a> Plan<'a> {
 
     /// A service may have writes that were never traced. So retries that were simulated only for
     /// reads stay out of the general route, if other routes can match all those reads.
-    fn keys_for_reads(&self, hops: &[Hop]) -> BTreeSet<&'static str> {
+    fn keys_for_reads(&self, hops: &[Hop]) -> SortedSet<&'static str> {
         let calls = || hops.iter().flat_map(|hop| self.calls(hop));
-        let mut keys = BTreeSet::from_iter(calls().flat_map(|call| self.added_resends(call)));
+        let mut keys = SortedSet::from_iter(calls().flat_map(|call| self.added_resends(call)));
         keys.retain(|key| {
             let is_changed = |call: &&Hop| self.values(call, Extent::Changes).get(key).is_some();
             calls().filter(is_changed).all(|call| {
@@ -182,8 +181,8 @@ impl<'a> Plan<'a> {
     }
 
     /// The hops to each service that pass a proxy, by its name in the files.
-    pub(in crate::settings) fn by_callee(&self) -> BTreeMap<String, Vec<Hop>> {
-        let mut groups: BTreeMap<String, Vec<Hop>> = BTreeMap::new();
+    pub(in crate::settings) fn by_callee(&self) -> SortedMap<String, Vec<Hop>> {
+        let mut groups: SortedMap<String, Vec<Hop>> = SortedMap::new();
         for hop in self.hops.iter().filter(|hop| !hop.wire.is_direct) {
             groups.entry(hop.callee.clone()).or_default().push(hop.clone());
         }
@@ -201,7 +200,7 @@ impl<'a> Plan<'a> {
 
     /// The settings that apply to the calls of a hop, with the one that counts last.
     fn candidates(&self, hop: &Hop) -> Vec<usize> {
-        let mut scopes = BTreeSet::from([Scope::Stack]);
+        let mut scopes = SortedSet::from([Scope::Stack]);
         for from in [None, Some(&hop.from)] {
             for to in [None, Some(&hop.to)] {
                 for operation in [None, hop.operation.clone()] {
@@ -218,8 +217,8 @@ impl<'a> Plan<'a> {
     }
 
     /// For each key, the position of the setting that counts for a hop.
-    fn winners(&self, hop: &Hop) -> BTreeMap<&'a str, usize> {
-        let mut winners = BTreeMap::new();
+    fn winners(&self, hop: &Hop) -> SortedMap<&'a str, usize> {
+        let mut winners = SortedMap::new();
         for position in self.candidates(hop) {
             winners.insert(&*self.settings[position].key, position);
         }
@@ -266,7 +265,7 @@ impl<'a> Plan<'a> {
     pub(super) fn operation_values(&self, call: &Hop, has_own_route: bool) -> Policy {
         let winners = self.winners(call);
         let changes = self.candidates(call).into_iter().filter(|at| *at >= self.first_change);
-        let changed = BTreeSet::from_iter(changes.map(|at| &*self.settings[at].key));
+        let changed = SortedSet::from_iter(changes.map(|at| &*self.settings[at].key));
         let all = self.values(call, Extent::Everything).with(&self.values(call, Extent::Changes));
         all.only(|key| {
             let Some(&winner) = winners.get(key) else { return false };
@@ -297,7 +296,7 @@ impl<'a> Plan<'a> {
         for hop in hops {
             shared = shared.with(&self.values(hop, extent).only(&keep));
         }
-        let mut disputed = BTreeSet::new();
+        let mut disputed = SortedSet::new();
         for hop in hops {
             let own = self.values(hop, Extent::Everything).with(&self.values(hop, extent));
             let differing = shared.iter().filter(|(key, value)| own.get(key) != Some(value));
@@ -358,7 +357,7 @@ impl<'a> Plan<'a> {
         read: impl Fn(&Hop) -> [Policy; 2],
         export: &mut Export,
     ) {
-        let mut fates: BTreeMap<usize, Fate> = BTreeMap::new();
+        let mut fates: SortedMap<usize, Fate> = SortedMap::new();
         let mut outcomes = Vec::new();
         for hop in &self.hops {
             let outcome = |call: &Hop| {
@@ -390,7 +389,7 @@ impl<'a> Plan<'a> {
         &self,
         hop: &Hop,
         outcomes: &[Policy],
-        fates: &BTreeMap<usize, Fate>,
+        fates: &SortedMap<usize, Fate>,
         export: &mut Export,
     ) {
         let calls = self.calls(hop);
@@ -461,7 +460,7 @@ impl<'a> Plan<'a> {
         hop: &Hop,
         [before, after]: [&Policy; 2],
         system: &str,
-        fates: &mut BTreeMap<usize, Fate>,
+        fates: &mut SortedMap<usize, Fate>,
     ) -> Policy {
         let winners = self.winners(hop);
         let wanted = |key: &str| winners.get(key).map(|position| &self.settings[*position].value);

@@ -4,9 +4,9 @@
 //! all remaining requests of its caller, or else the first.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::protocol::{Protocol, Wire};
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::{Condition, Fit, Hop, Known, NO_TIMEOUT, Paths, Policy, retry_on};
 use crate::document::{Data, Id};
@@ -68,7 +68,7 @@ impl Rule {
 /// The rules of all files by the service that they route to, in the order of the files.
 #[derive(Clone, Debug)]
 pub(in crate::settings) struct Rules {
-    by_callee: BTreeMap<String, Vec<Rule>>,
+    by_callee: SortedMap<String, Vec<Rule>>,
     /// What a call without a rule gets.
     defaults: Policy,
     grpc_defaults: Policy,
@@ -80,7 +80,7 @@ impl Rules {
         // Only Istio retries by default, and its conditions include `unavailable`.
         let mut grpc_defaults = defaults.clone();
         grpc_defaults.set(retry_on::UNAVAILABLE, Value::Switch(defaults.retries() > 0));
-        Rules { by_callee: BTreeMap::new(), defaults, grpc_defaults, known }
+        Rules { by_callee: SortedMap::new(), defaults, grpc_defaults, known }
     }
 
     pub(in crate::settings) fn defaults(&self, protocol: Option<Protocol>) -> &Policy {
@@ -88,11 +88,11 @@ impl Rules {
     }
 
     /// What the callees of a rule speak.
-    pub(in crate::settings) fn protocol(&self, callees: &BTreeSet<String>) -> Option<Protocol> {
+    pub(in crate::settings) fn protocol(&self, callees: &SortedSet<String>) -> Option<Protocol> {
         callees.iter().find_map(|callee| self.known.protocol(callee))
     }
 
-    pub(in crate::settings) fn add(&mut self, callees: BTreeSet<String>, rule: &Rule) {
+    pub(in crate::settings) fn add(&mut self, callees: SortedSet<String>, rule: &Rule) {
         for callee in callees {
             self.by_callee.entry(callee).or_default().push(rule.clone());
         }
@@ -160,7 +160,7 @@ impl Rules {
 
     /// The rules to a service that the model stands for, and the others, which no export may edit.
     pub(in crate::settings) fn split_modelled(&self, callee: &str) -> (Vec<&Rule>, Vec<&Rule>) {
-        let mut by_caller = BTreeMap::new();
+        let mut by_caller = SortedMap::new();
         self.to(callee).iter().partition(|rule| {
             let mut callers = match &rule.callers {
                 _ if !rule.in_mesh => Vec::new(),
@@ -183,7 +183,7 @@ impl Rules {
             let general = self.policy(Some(UNNAMED_SERVICE), callee);
             found.settings.extend(general.settings(&Scope::calls_to(callee), inherited));
             let named = rules.iter().flat_map(|rule| rule.callers.iter().flatten());
-            let callers: BTreeSet<Option<&str>> =
+            let callers: SortedSet<Option<&str>> =
                 named.map(|name| Some(&**name)).chain([None]).collect();
             let mut used = vec![general];
             for &caller in &callers {
@@ -224,7 +224,7 @@ impl Rules {
     fn report_operations(
         &self,
         callee: &str,
-        callers: &BTreeSet<Option<&str>>,
+        callers: &SortedSet<Option<&str>>,
         found: &mut SystemSettings,
     ) -> Vec<&Policy> {
         let mut used = Vec::new();

@@ -11,10 +11,9 @@
 //! - Round trips are recorded at a fixed rate, so the counts of a peer and of its replacement add
 //!   up to the time covered.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hms_machine::Duration;
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::{Member, MetricsError};
 
@@ -45,9 +44,9 @@ struct Bounds {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Gauges {
     /// Whether each peer is a member.
-    pub(super) known: BTreeMap<String, bool>,
+    pub(super) known: SortedMap<String, bool>,
     /// Whether each peer is connected.
-    pub(super) active: BTreeMap<String, bool>,
+    pub(super) active: SortedMap<String, bool>,
     /// Start of the process, seconds since 1970.
     pub(super) started: Option<f64>,
     /// Its last garbage collection, which is the only clock on the page.
@@ -63,7 +62,7 @@ pub struct Page {
     /// The time covered, by the clock of the process.
     clock: Option<Bounds>,
     /// Peers that surely are no members any more.
-    removed: BTreeSet<String>,
+    removed: SortedSet<String>,
 }
 
 impl Page {
@@ -116,7 +115,7 @@ impl Page {
         // A peer that has a connection gauge but no round trips was removed before the counting
         // began.
         let connections = self.gauges.active.keys().filter(|_| self.member.peers.is_empty());
-        let all: BTreeSet<&String> =
+        let all: SortedSet<&String> =
             self.member.peers.keys().chain(self.gauges.known.keys()).chain(connections).collect();
         all.into_iter().filter(|peer| !self.is_removed(peer)).collect()
     }

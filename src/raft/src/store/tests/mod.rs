@@ -12,7 +12,7 @@ use super::*;
 #[derive(Default)]
 struct Fixture {
     store: Store,
-    last: BTreeMap<SessionId, u64>,
+    last: SortedMap<SessionId, u64>,
 }
 
 impl Fixture {

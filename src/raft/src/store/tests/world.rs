@@ -1,9 +1,9 @@
 //! A group of servers with stores, and clients that share a lock. Servers crash and are cut off,
 //! messages get lost and come twice, clients pause, and every server has a clock of its own.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Draw, Duration, Instant, NodeId, Purpose, Ratio, Seed, Streams};
 
 use crate::entry::{Index, Payload, Term};
@@ -58,16 +58,16 @@ struct World {
     clocks: Clocks,
     now: Instant,
     group: Group<Command>,
-    stores: BTreeMap<NodeId, (Index, Store)>,
-    leaders: BTreeMap<NodeId, (Term, LogClock)>,
-    queue: BTreeMap<(Instant, u64), Event>,
+    stores: SortedMap<NodeId, (Index, Store)>,
+    leaders: SortedMap<NodeId, (Term, LogClock)>,
+    queue: SortedMap<(Instant, u64), Event>,
     next: u64,
     users: Vec<User>,
     checker: Checker,
     uses: u64,
     cut_off: Option<NodeId>,
     monitor: Monitor<Arc<[u8]>>,
-    reading: BTreeMap<u64, (NodeId, Called)>,
+    reading: SortedMap<u64, (NodeId, Called)>,
     /// Whether servers answer reads without asking the others.
     reads_locally: bool,
     /// For each read that was answered, whether it is linearizable.
@@ -95,16 +95,16 @@ impl World {
             clocks,
             now: Instant::ZERO,
             group: Group::new(settings, Seed(seed), &founders, Instant::ZERO).unwrap(),
-            stores: BTreeMap::new(),
-            leaders: BTreeMap::new(),
-            queue: BTreeMap::new(),
+            stores: SortedMap::new(),
+            leaders: SortedMap::new(),
+            queue: SortedMap::new(),
             next: 0,
             users: (1..=3).map(user).collect(),
             checker: Checker::default(),
             uses: 0,
             cut_off: None,
             monitor: Monitor::default(),
-            reading: BTreeMap::new(),
+            reading: SortedMap::new(),
             reads_locally: false,
             verdicts: Vec::new(),
         };
@@ -342,9 +342,10 @@ impl World {
             }
         }
         let served = &self.group.servers()[&id].reads;
-        for (_, (_, called)) in self.reading.extract_if(.., |read, (at, _)| {
-            *at == id && (self.reads_locally || served.contains(read))
-        }) {
+        for (_, (_, called)) in self
+            .reading
+            .remove_if(|read, (at, _)| *at == id && (self.reads_locally || served.contains(read)))
+        {
             self.verdicts
                 .push(self.monitor.end_read(called, store.get(KEY).map(|item| &item.value)));
         }

@@ -1,9 +1,9 @@
 //! Checks the safety properties of Raft (figure 3 of the paper) on all servers at once.
 
-use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use hms_machine::NodeId;
+use hms_machine::sorted::SortedMap;
 
 use super::Machine;
 use crate::entry::{Command, Entry, Index, Payload, Position, Term};
@@ -105,15 +105,15 @@ pub enum Violation {
 #[derive(Clone, Debug, Default)]
 pub struct Checker {
     violation: Option<Violation>,
-    leaders: BTreeMap<Term, NodeId>,
+    leaders: SortedMap<Term, NodeId>,
     /// For each position: the entry's content and the term before it.
-    entries: BTreeMap<Position, (u64, Option<Term>)>,
+    entries: SortedMap<Position, (u64, Option<Term>)>,
     /// By index from 1: what was applied.
     agreed: Vec<Agreed>,
-    commits: BTreeMap<NodeId, Index>,
+    commits: SortedMap<NodeId, Index>,
     /// The last entry that each server wrote.
-    written: BTreeMap<NodeId, Index>,
-    reads: BTreeMap<u64, Index>,
+    written: SortedMap<NodeId, Index>,
+    reads: SortedMap<u64, Index>,
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -5,8 +5,9 @@
 //! called. The history is linearizable as long as no two values each come before the other (Gibbons
 //! and Korach, "Testing shared memories", 1997).
 
-use std::collections::BTreeMap;
 use std::ops::Range;
+
+use hms_machine::sorted::SortedMap;
 
 /// When an operation was called: the number of values of which an operation had returned by then.
 #[derive(Clone, Copy, Debug)]
@@ -16,7 +17,7 @@ pub struct Called(usize);
 /// history stops being linearizable. It keeps every value.
 #[derive(Clone, Debug)]
 pub struct Monitor<V> {
-    values: BTreeMap<V, Value>,
+    values: SortedMap<V, Value>,
     /// The last call of each value, in the order of their first returns. The empty register is the
     /// first.
     last_calls: Maxima,
@@ -32,7 +33,7 @@ enum Value {
 
 impl<V> Default for Monitor<V> {
     fn default() -> Self {
-        Monitor { values: BTreeMap::new(), last_calls: Maxima(vec![vec![0]]) }
+        Monitor { values: SortedMap::new(), last_calls: Maxima(vec![vec![0]]) }
     }
 }
 

@@ -24,8 +24,7 @@
 
 pub(crate) mod words;
 
-use std::collections::BTreeSet;
-
+use hms_machine::sorted::SortedSet;
 use hms_machine::{Duration, Instant, NodeId, Seed};
 
 use crate::configuration::Configuration;
@@ -56,8 +55,8 @@ pub struct Script {
     /// Steps up to here.
     steps: usize,
     group: Option<Group<String>>,
-    cut: Option<BTreeSet<NodeId>>,
-    stalled: BTreeSet<NodeId>,
+    cut: Option<SortedSet<NodeId>>,
+    stalled: SortedSet<NodeId>,
     refused: Option<Refusal>,
 }
 
@@ -71,7 +70,7 @@ impl Default for Script {
             allow_stalls: true,
             ..Settings::default()
         };
-        let (now, stalled) = (Instant::ZERO, BTreeSet::new());
+        let (now, stalled) = (Instant::ZERO, SortedSet::new());
         Script {
             settings,
             seed: Seed(0),

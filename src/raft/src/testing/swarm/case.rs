@@ -1,9 +1,9 @@
 //! A run that fails, written down step by step: it can be repeated, made shorter, and kept as a
 //! test.
 
-use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Instant, Seed};
 
 use super::parameters::{LastingFault, RunParameters};
@@ -69,7 +69,7 @@ impl Case {
         let mut group = group.map_err(|conflict| Failure::Panic(conflict.to_string()))?;
         group.set_mutation(self.mutation);
         let mut stage = Stage::new(group, false);
-        let mut messages: BTreeMap<MessageId, Message<u64>> = BTreeMap::new();
+        let mut messages: SortedMap<MessageId, Message<u64>> = SortedMap::new();
         for moment in &self.steps {
             messages.extend(stage.sent.drain(..));
             // A step that makes a server panic has an effect, too.
@@ -202,7 +202,7 @@ impl Case {
 
     /// Numbers the steps from 1 without gaps.
     fn renumber(&mut self) {
-        let numbers: BTreeMap<usize, usize> = self
+        let numbers: SortedMap<usize, usize> = self
             .steps
             .iter()
             .enumerate()

@@ -15,8 +15,9 @@ mod parameters;
 mod stage;
 mod text;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{Draw, Duration, Instant, NodeId, Purpose, Ratio, Seed, Streams};
 
 use crate::entry::Term;
@@ -154,13 +155,13 @@ struct World {
     draw: Draw,
     stage: Stage,
     now: Instant,
-    queue: BTreeMap<(Instant, u64), Event>,
+    queue: SortedMap<(Instant, u64), Event>,
     next: u64,
     /// Links that are cut, each in one direction.
-    cut: BTreeSet<(NodeId, NodeId)>,
-    disks: BTreeMap<NodeId, Disk>,
+    cut: SortedSet<(NodeId, NodeId)>,
+    disks: SortedMap<NodeId, Disk>,
     /// The terms in which someone was seen to lead.
-    led: BTreeSet<Term>,
+    led: SortedSet<Term>,
     is_calm: bool,
     /// When the leader failed for good, and its term, until it is replaced.
     failed: Option<(Instant, Term)>,
@@ -191,11 +192,11 @@ impl World {
             draw,
             stage,
             now,
-            queue: BTreeMap::new(),
+            queue: SortedMap::new(),
             next: 0,
-            cut: BTreeSet::new(),
-            disks: BTreeMap::new(),
-            led: BTreeSet::new(),
+            cut: SortedSet::new(),
+            disks: SortedMap::new(),
+            led: SortedSet::new(),
             is_calm: false,
             failed: None,
             steps_of_faults: 0,

@@ -1,7 +1,6 @@
 //! An alert: its subject, the assumed cause, its severity, and its labels.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Cause, Directory, Instant, NodeId, ServiceId, Severity};
 
 use crate::health::checks::{Subject, SubjectKind};
@@ -119,7 +118,7 @@ pub struct Alert {
 #[derive(Clone, Debug)]
 pub(super) struct Firing {
     pub(super) alert: Alert,
-    pub(super) sources: BTreeMap<Source, Severity>,
+    pub(super) sources: SortedMap<Source, Severity>,
 }
 
 /// Which alerts something concerns: those that fit every field that has a value.

@@ -2,9 +2,9 @@
 //! notified again.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, Instant, NodeId, Severity};
 
 use super::alert::Firing;
@@ -23,9 +23,9 @@ pub struct Alerts {
     rate_period: Duration,
     routes: Route,
     inhibitions: Vec<Inhibition>,
-    firing: BTreeMap<Fingerprint, Firing>,
-    groups: BTreeMap<GroupKey, Group>,
-    rates: BTreeMap<Receiver, Rate>,
+    firing: SortedMap<Fingerprint, Firing>,
+    groups: SortedMap<GroupKey, Group>,
+    rates: SortedMap<Receiver, Rate>,
     counts: Counts,
     due: Option<Instant>,
 }
@@ -80,7 +80,7 @@ struct Group {
     wait: Duration,
     interval: Duration,
     repeat: Duration,
-    members: BTreeMap<Fingerprint, (Member, Alert)>,
+    members: SortedMap<Fingerprint, (Member, Alert)>,
     /// Since when there is something new to send.
     news: Option<Instant>,
     spoken: Option<Instant>,
@@ -103,7 +103,7 @@ impl Group {
             wait,
             interval,
             repeat,
-            members: BTreeMap::new(),
+            members: SortedMap::new(),
             news: None,
             spoken: None,
             barred: Instant::ZERO,
@@ -167,9 +167,9 @@ impl Alerts {
             rate_period: configuration.rate_period,
             routes,
             inhibitions: if configuration.inhibition { inhibitions } else { Vec::new() },
-            firing: BTreeMap::new(),
-            groups: BTreeMap::new(),
-            rates: BTreeMap::new(),
+            firing: SortedMap::new(),
+            groups: SortedMap::new(),
+            rates: SortedMap::new(),
             counts: Counts::default(),
             due: None,
         }
@@ -184,7 +184,7 @@ impl Alerts {
         let known = self.firing.get(&fingerprint).map(|firing| firing.alert.severity);
         let new = Firing {
             alert: Alert { fingerprint, severity, labels, since: now },
-            sources: BTreeMap::new(),
+            sources: SortedMap::new(),
         };
         let firing = self.firing.entry(fingerprint).or_insert(new);
         firing.sources.insert(source, severity);
@@ -329,7 +329,7 @@ impl Group {
     /// The alerts to send now: those that fire, and those that have ended.
     fn speak(
         &mut self,
-        firing: &BTreeMap<Fingerprint, Firing>,
+        firing: &SortedMap<Fingerprint, Firing>,
         now: Instant,
         quiet: &mut impl FnMut(&Alert) -> bool,
     ) -> (Vec<Alert>, Vec<Alert>) {

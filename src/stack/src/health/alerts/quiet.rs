@@ -1,9 +1,8 @@
 //! Suppression of alerts by another alert that explains them. Suppressed alerts are kept: once the
 //! reason is gone, those that still fire are reported.
 
-use std::collections::BTreeMap;
-
 use hms_machine::Severity;
+use hms_machine::sorted::SortedMap;
 
 use super::{Alert, Fingerprint, Label, Labels, Matcher};
 use crate::health::checks::SubjectKind;
@@ -38,7 +37,7 @@ impl Inhibition {
 
 /// The sources that fire now, so that asking for a target is a look-up.
 pub(super) struct Inhibitors<'a> {
-    rules: Vec<(&'a Inhibition, BTreeMap<Labels, Vec<Fingerprint>>)>,
+    rules: Vec<(&'a Inhibition, SortedMap<Labels, Vec<Fingerprint>>)>,
 }
 
 impl<'a> Inhibitors<'a> {
@@ -47,7 +46,7 @@ impl<'a> Inhibitors<'a> {
         firing: impl Iterator<Item = &'b Alert> + Clone,
     ) -> Self {
         let places = |rule: &Inhibition| {
-            let mut places: BTreeMap<Labels, Vec<Fingerprint>> = BTreeMap::new();
+            let mut places: SortedMap<Labels, Vec<Fingerprint>> = SortedMap::new();
             for alert in firing.clone().filter(|alert| rule.source.matches(alert)) {
                 places.entry(alert.labels.only(&[rule.same])).or_default().push(alert.fingerprint);
             }

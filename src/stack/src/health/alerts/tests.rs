@@ -1,8 +1,8 @@
 //! What receivers are told, and that they end up knowing what is true.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{
     AgentId, AgentPlace, Bytes, Cause, Directory, Duration, Instant, NodeId, NodePlace, ServiceId,
     ServicePlace, Severity,
@@ -132,7 +132,7 @@ fn the_same_from_many_sources_is_one_alert_that_ends_with_the_last() {
 
 #[test]
 fn a_failed_node_holds_back_the_alerts_of_its_agents_and_not_with_inhibition_off() {
-    let about = |all: &[(Instant, Notification)]| -> BTreeSet<Subject> {
+    let about = |all: &[(Instant, Notification)]| -> SortedSet<Subject> {
         all.iter()
             .flat_map(|(_, notified)| &notified.firing)
             .map(|alert| alert.fingerprint.subject)
@@ -160,14 +160,14 @@ fn a_failed_zone_holds_back_the_alerts_of_its_nodes_and_their_agents_and_no_othe
     for subject in [Subject::Zone(1), node(2), node(3), agent(4), node(0)] {
         raise(&mut alerts, subject, at(0));
     }
-    let about: BTreeSet<_> = notified(&mut alerts, at(9_000))
+    let about: SortedSet<_> = notified(&mut alerts, at(9_000))
         .into_iter()
         .flat_map(|(_, notified)| notified.firing)
         .collect::<Vec<_>>()
         .into_iter()
         .map(|alert| alert.fingerprint.subject)
         .collect();
-    assert_eq!(about, BTreeSet::from([node(0), Subject::Zone(1)]));
+    assert_eq!(about, SortedSet::from([node(0), Subject::Zone(1)]));
 }
 
 #[test]
@@ -242,8 +242,8 @@ fn of_a_thousand_alerts_every_receiver_gets_all_at_its_rate() {
         raise(&mut alerts, agent(id), at(0));
     }
     let all = notified(&mut alerts, at(120_000));
-    let mut by_second: BTreeMap<(Receiver, u64), u32> = BTreeMap::new();
-    let mut known: BTreeMap<Receiver, BTreeSet<Subject>> = BTreeMap::new();
+    let mut by_second: SortedMap<(Receiver, u64), u32> = SortedMap::new();
+    let mut known: SortedMap<Receiver, SortedSet<Subject>> = SortedMap::new();
     for (now, notified) in &all {
         *by_second.entry((notified.receiver, now.as_nanos() / 1_000_000_000)).or_default() += 1;
         known
@@ -312,7 +312,7 @@ proptest! {
         let configuration =
             AlertConfiguration { rate_max, inhibition, repeat_interval: Duration::from_secs(10_000), ..AlertConfiguration::default() };
         let mut alerts = Alerts::new(&configuration);
-        let mut believed: BTreeMap<Receiver, BTreeSet<Subject>> = BTreeMap::new();
+        let mut believed: SortedMap<Receiver, SortedSet<Subject>> = SortedMap::new();
         let mut on_change = |all: Vec<(Instant, Notification)>| {
             for (_, Notification { receiver, firing, resolved, .. }) in all {
                 let known = believed.entry(receiver).or_default();
@@ -338,7 +338,7 @@ proptest! {
             alerts.resolve(signal.fingerprint, signal.source, at(now));
         }
         let believed = on_change(notified(&mut alerts, at(now + 1_000_000)));
-        let truth: BTreeSet<Subject> = alerts.firing().map(|alert| alert.fingerprint.subject).collect();
+        let truth: SortedSet<Subject> = alerts.firing().map(|alert| alert.fingerprint.subject).collect();
         for receiver in [Receiver::Supervisor, Receiver::Operator] {
             prop_assert_eq!(&believed.get(&receiver).cloned().unwrap_or_default(), &truth, "{:?}", receiver);
         }

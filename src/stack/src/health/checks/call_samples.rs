@@ -5,8 +5,7 @@
 //! longer anyway. Where a zone has too few replicas of a service (`checks.peers_min`), there is no
 //! comparison. Latencies of a replica on one host say nothing about it on another.
 
-use std::collections::BTreeSet;
-
+use hms_machine::sorted::SortedSet;
 use hms_machine::{AgentId, CallOutcome, Duration, Instant, NodeId, ServiceId};
 
 use super::{CheckConfiguration, PeerGroup, Reading, Subject};
@@ -31,7 +30,7 @@ pub(crate) struct CallSamples {
     /// In which group an agent is, and on which host.
     places: VecMap<AgentId, (Key, NodeId)>,
     /// Agents with new data to compare.
-    new: BTreeSet<AgentId>,
+    new: SortedSet<AgentId>,
     /// Attempts that have succeeded and failed since they were last read.
     outcomes: VecMap<AgentId, (u32, u32)>,
     /// The replicas that have any.

@@ -225,7 +225,7 @@ mod tests {
         let mut draw = Streams::new(Seed(1)).draw(Purpose::named("test/kinds"), 0, 0);
         let mut group = PeerGroup::new(&configuration);
         let mut checks: Vec<_> = (0..4).map(|_| PeerComparison::new(&configuration)).collect();
-        let mut slow = std::collections::BTreeSet::new();
+        let mut slow = hms_machine::sorted::SortedSet::new();
         for round in 0..rounds {
             for (id, check) in (0u32..).zip(&mut checks) {
                 let millis = if draw.uniform() < 0.5 { 2 } else { 9 };

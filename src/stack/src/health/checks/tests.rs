@@ -1,8 +1,7 @@
 //! The schedule of the registry, and each kind of fault against the standard checks at their
 //! defaults.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Bytes, Cause, Draw, Duration, Instant, NodeId, Purpose, Seed, Streams};
 use proptest::prelude::*;
 
@@ -494,7 +493,7 @@ proptest! {
         let mut checks = Checks::new();
         let schedule = Schedule::Pull { what: ReadingKind::Queue, every: Duration::from_millis(every), jitter, first: at(0) };
         checks.register(Registration { name: "even", subject: NODE, schedule, check: Box::new(Even(0)) });
-        let mut asked: BTreeMap<Subject, Vec<Instant>> = BTreeMap::new();
+        let mut asked: SortedMap<Subject, Vec<Instant>> = SortedMap::new();
         for step in 0..200 {
             let now = checks.deadline().unwrap();
             checks.due(now, &mut draw(seed, step), |due| asked.entry(due.subject).or_default().push(now), |_| {});

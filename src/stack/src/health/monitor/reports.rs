@@ -1,9 +1,9 @@
 //! What follows from the results of the checks: records, alerts, and findings for the node. Each
 //! fault is recorded when it begins, and a subject is recorded as healthy when its last one ends.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Cause, Context, Directory, Instant, Level, NodeId, Record, Severity};
 
 use super::Finding;
@@ -20,7 +20,7 @@ pub(crate) struct Reporter {
     /// Why this node has reported itself as degraded.
     pub(super) degraded: Option<Cause>,
     /// Faults of nodes that are reported but not acted upon, and how many tests see each.
-    noted: BTreeMap<(NodeId, Cause), u32>,
+    noted: SortedMap<(NodeId, Cause), u32>,
     findings: Vec<Finding>,
 }
 
@@ -35,7 +35,7 @@ impl Reporter {
             directory: Arc::clone(directory),
             alerts: Alerts::new(alerts),
             degraded: None,
-            noted: BTreeMap::new(),
+            noted: SortedMap::new(),
             findings: Vec::new(),
         }
     }

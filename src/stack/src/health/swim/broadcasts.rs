@@ -7,9 +7,8 @@
 //! members concerned; the content of an update is the current belief. At the start of a large
 //! cluster every queue has updates about all members, and takes about six bytes for each.
 
-use std::collections::BTreeMap;
-
 use hms_machine::NodeId;
+use hms_machine::sorted::SortedMap;
 use smallvec::SmallVec;
 
 use super::message::{Claim, Update};
@@ -34,7 +33,7 @@ pub(super) struct Broadcasts {
     /// Members about which there are updates.
     waiting: usize,
     /// Updates that a further member suspects one, where the belief names the first.
-    accusers: BTreeMap<NodeId, NodeId>,
+    accusers: SortedMap<NodeId, NodeId>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -53,7 +52,7 @@ impl Broadcasts {
             positions: NarrowVec::zeros(members as usize),
             levels: Vec::new(),
             waiting: 0,
-            accusers: BTreeMap::new(),
+            accusers: SortedMap::new(),
         }
     }
 

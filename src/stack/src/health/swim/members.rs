@@ -1,9 +1,8 @@
 //! The beliefs about all members. Every node holds such a table, so it is kept small: a member that
 //! is taken as alive costs the significant bytes of its incarnation, and one more.
 
-use std::collections::BTreeMap;
-
 use hms_machine::NodeId;
+use hms_machine::sorted::SortedMap;
 
 use super::member::{Accusation, Member};
 use super::message::Facts;
@@ -17,7 +16,7 @@ pub(super) struct Members {
     positions: NarrowVec,
     /// Facts, and the number of members that have them. Most members report the same.
     facts: Vec<(Facts, u32)>,
-    accusations: BTreeMap<NodeId, Accusation>,
+    accusations: SortedMap<NodeId, Accusation>,
 }
 
 impl Members {
@@ -27,7 +26,7 @@ impl Members {
             incarnations: NarrowVec::zeros(count as usize),
             positions: NarrowVec::zeros(count as usize),
             facts: vec![(Facts::default(), count)],
-            accusations: BTreeMap::new(),
+            accusations: SortedMap::new(),
         }
     }
 

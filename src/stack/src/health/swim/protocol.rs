@@ -1,7 +1,6 @@
 //! One member of the group: its table, its gossip, and how it handles claims.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Directory, Draw, Duration, Instant, NodeId};
 
 use super::SwimConfiguration;
@@ -97,7 +96,7 @@ pub struct Swim {
     pub(super) members: Members,
     /// Running suspicions. Apart from the members, because the deadline asks for the earliest after
     /// every input.
-    suspicions: BTreeMap<NodeId, Suspicion>,
+    suspicions: SortedMap<NodeId, Suspicion>,
     pub(super) broadcasts: Broadcasts,
     /// How often an update is sent.
     retransmissions: u32,
@@ -136,7 +135,7 @@ impl Swim {
             incarnation: incarnation.max(1),
             facts,
             members: Members::unseen(group.nodes),
-            suspicions: BTreeMap::new(),
+            suspicions: SortedMap::new(),
             broadcasts: Broadcasts::new(group.nodes),
             retransmissions: broadcasts::limit(configuration.retransmit, group.participants()),
             awareness: Awareness::new(configuration.awareness_max),

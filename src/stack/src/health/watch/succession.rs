@@ -7,8 +7,7 @@
 //! A missing response counts only in a round in which some host has responded. A node that is
 //! cut off thus does not suspect the whole ring.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Instant, NodeId};
 
 use super::News;
@@ -25,7 +24,7 @@ const ROUNDS_LEAST: u64 = 3;
 #[derive(Clone, Debug)]
 pub(super) struct Succession {
     /// By position on the ring, counted backwards from this node.
-    hosts: BTreeMap<usize, Pinged>,
+    hosts: SortedMap<usize, Pinged>,
     /// Whether any host has responded in this round.
     is_connected: bool,
     /// Pings without a response after which a host is suspected.
@@ -45,7 +44,7 @@ impl Succession {
     pub(super) fn new(health: &HealthConfiguration) -> Self {
         let silence = Detector::new(health, 1, Instant::ZERO).suspect_at(0).as_nanos();
         let rounds = silence.div_ceil(health.heartbeat.as_nanos().max(1)).max(ROUNDS_LEAST);
-        Succession { hosts: BTreeMap::new(), is_connected: false, rounds }
+        Succession { hosts: SortedMap::new(), is_connected: false, rounds }
     }
 
     /// Whether too few of the hosts that send heartbeats to this node are trusted. `suspects` takes

@@ -15,8 +15,7 @@ mod backends;
 mod callee;
 mod failures;
 
-use std::collections::BTreeSet;
-
+use hms_machine::sorted::SortedSet;
 use hms_machine::{
     AgentId, BreakerState, Call, CallEnd, CallId, CallOutcome, Cause, Component, Directory,
     Duration, Instant, NodeId, Origin, Reason, Record, ServiceId,
@@ -53,7 +52,7 @@ pub(crate) struct Calls {
     pub(super) breakers: Registry,
     open: IdMap<CallId, OpenCall>,
     /// When the next hedged requests are due.
-    hedges: BTreeSet<(Instant, CallId)>,
+    hedges: SortedSet<(Instant, CallId)>,
     /// When the next active health check is due or times out.
     check_at: Option<Instant>,
     /// Whether the failures from the start of the cluster are still to be forgotten.
@@ -105,7 +104,7 @@ impl Calls {
             callees: Callees::default(),
             breakers: Registry::default(),
             open: IdMap::default(),
-            hedges: BTreeSet::new(),
+            hedges: SortedSet::new(),
             check_at: None,
             forgets_start: false,
             quarantine: Quarantine::default(),

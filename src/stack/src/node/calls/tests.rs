@@ -1,9 +1,9 @@
 //! Whatever happens to calls: what they hold is given back, nothing is kept of them, and half-open
 //! breakers let out no more than their permits.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{
     AgentPlace, Bytes, Context, Effect, NodePlace, NodeRandom, Origin, Priority, Seed,
     ServicePlace, Streams,
@@ -29,10 +29,10 @@ struct Desk {
     /// Attempts under way and the attempt that each belongs to.
     out: Vec<(CallId, AgentId, u32)>,
     /// When each attempt went out last.
-    sent: BTreeMap<(CallId, AgentId), Instant>,
+    sent: SortedMap<(CallId, AgentId), Instant>,
     /// Calls that wait for their next attempt.
     again: Vec<(CallId, u32)>,
-    deadline: BTreeMap<CallId, Instant>,
+    deadline: SortedMap<CallId, Instant>,
 }
 
 impl Desk {
@@ -53,9 +53,9 @@ impl Desk {
             random: NodeRandom::new(Streams::new(Seed(3))),
             now: Instant::ZERO,
             out: Vec::new(),
-            sent: BTreeMap::new(),
+            sent: SortedMap::new(),
             again: Vec::new(),
-            deadline: BTreeMap::new(),
+            deadline: SortedMap::new(),
         }
     }
 

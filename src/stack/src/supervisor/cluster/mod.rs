@@ -9,9 +9,9 @@ mod drain;
 mod relocation;
 mod returns;
 
-use std::collections::BTreeMap;
 use std::mem::Discriminant;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{
     AgentId, Cause, Component, Context, Directory, Duration, Instant, NodeId, Record, Rung,
 };
@@ -52,32 +52,32 @@ pub(crate) struct Cluster {
     leadership: Leadership,
     guard: Guard,
     /// For each suspected node: which nodes have reported it as silent, and when last.
-    reports: BTreeMap<NodeId, BTreeMap<NodeId, Instant>>,
+    reports: SortedMap<NodeId, SortedMap<NodeId, Instant>>,
     /// When a report about the first node was withdrawn by the second, within [`REORDERING`].
-    withdrawn: BTreeMap<(NodeId, NodeId), Instant>,
+    withdrawn: SortedMap<(NodeId, NodeId), Instant>,
     /// Nodes that have responded to the current roll call: when the request to which they responded
     /// was sent, and whether they follow this node.
-    votes: BTreeMap<NodeId, (Instant, bool)>,
+    votes: SortedMap<NodeId, (Instant, bool)>,
     /// When the current roll call began, and when the next requests are sent.
     roll_call: Option<(Instant, Instant)>,
     /// When the next report to the leader is due, and which node that is.
     report_at: Option<(Instant, NodeId)>,
     /// Since when this node believes that nodes are down.
-    down: BTreeMap<NodeId, Instant>,
+    down: SortedMap<NodeId, Instant>,
     /// Agents that must leave their node.
-    leaving: BTreeMap<AgentId, MoveRequest>,
+    leaving: SortedMap<AgentId, MoveRequest>,
     /// Agents that were moved recently: from which node, and when this node learned of it. They are
     /// not moved again at once, because other nodes may hold other beliefs about the nodes.
-    settling: BTreeMap<AgentId, (NodeId, Instant)>,
+    settling: SortedMap<AgentId, (NodeId, Instant)>,
     /// Agents whose move was refused, and why; `None`: their state is out of reach.
-    refused: BTreeMap<AgentId, Option<Discriminant<Refusal>>>,
+    refused: SortedMap<AgentId, Option<Discriminant<Refusal>>>,
     /// Until then, refused moves wait for nodes that are about to be back.
     returns_until: Instant,
     /// Agents that this leader has moved off a draining host, or back to their own, and that may
     /// not be ready yet, and when.
-    drained: BTreeMap<AgentId, Instant>,
+    drained: SortedMap<AgentId, Instant>,
     /// The host that each moved agent has left last, and its incarnation then.
-    came_from: BTreeMap<AgentId, (NodeId, u64)>,
+    came_from: SortedMap<AgentId, (NodeId, u64)>,
     returns: returns::Returns,
     /// Whether this node reports itself as degraded. [`Peers`] knows that only of the others.
     pub(crate) is_degraded: bool,
@@ -127,18 +127,18 @@ impl Cluster {
             node,
             leadership,
             guard: Guard::default(),
-            reports: BTreeMap::new(),
-            withdrawn: BTreeMap::new(),
-            votes: BTreeMap::new(),
+            reports: SortedMap::new(),
+            withdrawn: SortedMap::new(),
+            votes: SortedMap::new(),
             roll_call: None,
             report_at: None,
-            refused: BTreeMap::new(),
+            refused: SortedMap::new(),
             returns_until: Instant::ZERO,
-            down: BTreeMap::new(),
-            leaving: BTreeMap::new(),
-            settling: BTreeMap::new(),
-            drained: BTreeMap::new(),
-            came_from: BTreeMap::new(),
+            down: SortedMap::new(),
+            leaving: SortedMap::new(),
+            settling: SortedMap::new(),
+            drained: SortedMap::new(),
+            came_from: SortedMap::new(),
             returns: returns::Returns::default(),
             is_degraded: false,
             leads: false,

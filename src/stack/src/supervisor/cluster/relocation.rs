@@ -1,8 +1,8 @@
 //! When and where the leader moves a replica that has failed or lost its host.
 
-use std::collections::BTreeMap;
 use std::mem::{Discriminant, discriminant};
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Bytes, Cause, Context, Duration, Instant, NodeId, Record};
 
 use super::{Cluster, LeaderView, Order, count};
@@ -115,7 +115,7 @@ impl Cluster {
         // For a degraded disk, the agent's own node has weighed the harm of the move.
         let agent_serves = healthy.contains(&agent) && !is_disk_cause(cause);
         let replicas = Replicas { total: replicas.len() as u32, healthy: &healthy, agent_serves };
-        let others = self.reports.get(&from).map_or(0, BTreeMap::len) as u32;
+        let others = self.reports.get(&from).map_or(0, SortedMap::len) as u32;
         let believers = others + u32::from(view.peers.suspects(from));
         let cluster = self.unreached(view.peers);
         // If a node asks for its own agent to be moved, no quorum is needed: no other node knows

@@ -1,7 +1,6 @@
 //! When an agent that was moved goes back to the host on which it was deployed.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Directory, Duration, Instant};
 
 use crate::supervisor::Supervision;
@@ -33,7 +32,7 @@ pub(super) fn is_seamless(is_stateful: bool, configuration: Supervision<'_>) -> 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Returns {
     /// Since when the own host of each has been fit to take it.
-    fit_since: BTreeMap<AgentId, Instant>,
+    fit_since: SortedMap<AgentId, Instant>,
     recent: Vec<(AgentId, Instant)>,
 }
 

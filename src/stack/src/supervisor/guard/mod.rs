@@ -20,8 +20,7 @@
 //! effects show. What takes serving replicas down is therefore decided in one place
 //! ([`super::leadership`]); two rival leaders can together exceed the share.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Duration, Instant, NodeId, ServiceId};
 
 pub use crate::beliefs::peers::Count;
@@ -195,9 +194,9 @@ impl Bucket {
 #[derive(Clone, Debug, Default)]
 pub struct Guard {
     /// Until when each permitted recovery counts.
-    under_way: BTreeMap<AgentId, Instant>,
-    nodes: BTreeMap<NodeId, Bucket>,
-    zones: BTreeMap<(ServiceId, u32), Bucket>,
+    under_way: SortedMap<AgentId, Instant>,
+    nodes: SortedMap<NodeId, Bucket>,
+    zones: SortedMap<(ServiceId, u32), Bucket>,
 }
 
 impl Guard {

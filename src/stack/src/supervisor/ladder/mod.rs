@@ -27,8 +27,7 @@ mod statistics;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Cause, Duration, Instant, Rung};
 
 pub use self::cause::{destructive, possible, rungs};
@@ -137,7 +136,7 @@ pub struct Available {
 /// All agents' way up the ladder.
 #[derive(Clone, Debug, Default)]
 pub struct Ladder {
-    agents: BTreeMap<AgentId, Climb>,
+    agents: SortedMap<AgentId, Climb>,
     statistics: Statistics,
 }
 

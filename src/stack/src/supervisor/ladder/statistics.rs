@@ -1,7 +1,6 @@
 //! Success statistics of recovery actions, per cause and rung.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Cause, Rung};
 
 use super::LadderConfiguration;
@@ -20,7 +19,7 @@ pub struct Record {
 /// The records.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Statistics {
-    records: BTreeMap<(Cause, Rung), Record>,
+    records: SortedMap<(Cause, Rung), Record>,
 }
 
 impl Record {

@@ -10,10 +10,10 @@ mod hang;
 mod situation;
 mod turn;
 
-use std::collections::BTreeMap;
 use std::mem::Discriminant;
 
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 use hms_machine::{
     AgentEvent, AgentId, Cause, Context, Directory, Duration, Instant, Purpose, Reading, Rung,
     StateSource,
@@ -87,11 +87,11 @@ struct Scripted {
 struct Shared {
     groups: Groups,
     ladder: Ladder,
-    scripted: BTreeMap<AgentId, Scripted>,
+    scripted: SortedMap<AgentId, Scripted>,
     guard: Guard,
     gate: Starts,
     /// How often each replica has been isolated here.
-    isolations: BTreeMap<AgentId, u32>,
+    isolations: SortedMap<AgentId, u32>,
     /// Since when the disk is not only slow, but fails or stalls.
     disk_unusable_since: Option<Instant>,
     move_requests: Vec<(AgentId, Cause)>,
@@ -263,7 +263,7 @@ impl Recovery {
         let mut new: Vec<_> = replicas.iter().filter(|(id, _)| !self.supervises(*id)).collect();
         new.shared_sort_by_key(|(id, _)| *id);
         let is_first_process = !were_moved && std::mem::take(&mut self.awaits_set_up);
-        let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        let mut groups: SortedMap<_, Vec<_>> = SortedMap::new();
         for &(id, source) in new {
             let (service, place) = situation.service_of(id);
             let probes = situation.configuration.probes_of(service);

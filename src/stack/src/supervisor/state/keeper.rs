@@ -1,8 +1,7 @@
 //! Takes the checkpoints of a node's stateful replicas and ships their entries, as their
 //! [`Schedule`] says.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Component, Context, Instant, NodeId, Reading};
 
 use super::replicas::{holders, with_zones};
@@ -12,7 +11,7 @@ use crate::supervisor::placement;
 
 /// The state of the stateful agents of a node.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct States(BTreeMap<AgentId, Kept>);
+pub(crate) struct States(SortedMap<AgentId, Kept>);
 
 /// How the state of one agent is kept.
 #[derive(Clone, Debug)]

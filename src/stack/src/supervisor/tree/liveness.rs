@@ -1,7 +1,6 @@
 //! Random trees with random, slow and failing workers: nothing wedges.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Purpose, Seed, Streams};
 use proptest::prelude::*;
 
@@ -14,10 +13,10 @@ struct Slow {
     now: Instant,
     draw: Draw,
     /// Answers to come, in order of time: the worker, and whether it starts.
-    due: BTreeMap<(Instant, u64), (ChildId, bool)>,
+    due: SortedMap<(Instant, u64), (ChildId, bool)>,
     sequence: u64,
     /// Processes as the operating system sees them: (running or starting) by worker.
-    processes: BTreeMap<ChildId, Instant>,
+    processes: SortedMap<ChildId, Instant>,
     /// Share of starts that fail, in percent.
     failing: u64,
 }
@@ -160,7 +159,7 @@ proptest! {
         let draw = |ordinal| Streams::new(Seed(seed)).draw(Purpose::named("test/tree-liveness"), 0, ordinal);
         let tree = Tree::new(&specification(kinds, intensity), draw(0)).unwrap();
         let mut slow = Slow {
-            tree, now: Instant::ZERO, draw: draw(1), due: BTreeMap::new(), sequence: 0, processes: BTreeMap::new(), failing: 0,
+            tree, now: Instant::ZERO, draw: draw(1), due: SortedMap::new(), sequence: 0, processes: SortedMap::new(), failing: 0,
         };
         slow.act(|tree, now, actions| tree.start(now, actions));
         slow.run(Duration::from_secs(5));

@@ -1,7 +1,8 @@
 //! From a specification to a tree: names become ids, children are sorted by what they depend on.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Draw, Instant};
 
 use super::{
@@ -70,7 +71,7 @@ impl Tree {
                 .iter()
                 .map(|child| self.add(child, Some(id)))
                 .collect::<Result<Vec<_>, _>>()?;
-            let by_name: BTreeMap<_, _> =
+            let by_name: SortedMap<_, _> =
                 supervisor.children.iter().map(|child| child.name.as_str()).zip(&ids).collect();
             for (child, id) in supervisor.children.iter().zip(&ids) {
                 self.members[id.0 as usize].depends_on =
@@ -96,7 +97,7 @@ impl Tree {
 /// Positions of the children in the order of their start: each after what it depends on, otherwise
 /// as written (Kahn 1962, taking the first that is free).
 fn start_order(children: &[ChildSpec]) -> Result<Vec<usize>, TreeError> {
-    let mut positions = BTreeMap::new();
+    let mut positions = SortedMap::new();
     for (position, child) in children.iter().enumerate() {
         if positions.insert(child.name.as_str(), position).is_some() {
             return Err(TreeError::Twice(child.name.clone()));

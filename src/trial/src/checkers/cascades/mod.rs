@@ -29,9 +29,8 @@
 //!
 //! An incident is open from its beginning until every agent that it took down has served again.
 
-use std::collections::BTreeMap;
-
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Duration, Exit, Instant, NodeId, Record, ServiceId};
 use hms_scenario::model::Scenario;
 use hms_sim::faults::FaultId;
@@ -324,7 +323,7 @@ fn shares_host(incident: &Incident, service: ServiceId, places: &Placement) -> b
 /// each such period.
 fn success_rate_drops(harm: &[HarmRow], service: ServiceId) -> Vec<Instant> {
     let second = 1_000_000_000 / BUCKET.as_nanos();
-    let mut sums: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
+    let mut sums: SortedMap<u64, (u64, u64)> = SortedMap::new();
     for row in harm.iter().filter(|row| row.service == service) {
         let sum = sums.entry(row.bucket).or_default();
         *sum = (sum.0 + u64::from(row.succeeded), sum.1 + u64::from(row.failed));
@@ -385,7 +384,7 @@ fn metastable(incident: &Incident, evidence: &Evidence<'_>) -> Option<Cascade> {
 }
 
 fn poison(evidence: &Evidence<'_>) -> Vec<Cascade> {
-    let mut kills: BTreeMap<u64, Vec<&Kill>> = BTreeMap::new();
+    let mut kills: SortedMap<u64, Vec<&Kill>> = SortedMap::new();
     for kill in evidence.kills {
         kills.entry(kill.trace).or_default().push(kill);
     }

@@ -10,9 +10,8 @@
 //! - An event that begins during the degradation counts if failures rise with it, or if the
 //!   degradation outlasts the earlier causes and ends with it.
 
-use std::collections::BTreeMap;
-
 use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Instant, Membership, ServiceId};
 use hms_scenario::model::{HostChange, Scenario};
 
@@ -129,7 +128,7 @@ pub(super) fn by_reasons<'a>(
     if 2 * charges.iter().map(|charge| charge.requests).sum::<u64>() < failed {
         return Vec::new();
     }
-    let mut by_event = BTreeMap::<usize, u64>::new();
+    let mut by_event = SortedMap::<usize, u64>::new();
     for charge in charges {
         for event in &charge.events {
             *by_event.entry(*event).or_default() += charge.requests;

@@ -28,8 +28,7 @@
 //!   without one. While a needed replica is down or cut off, 100 ms and ten times the usual latency
 //!   are enough.
 
-use std::collections::BTreeMap;
-
+use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, Reason, ServiceId};
 use hms_scenario::model::Arrivals;
 use hms_sim::world::RequestRow;
@@ -78,8 +77,8 @@ struct Account<'a> {
     /// The same for errors that the scenario states, of which more are tolerated.
     stated: Excess,
     /// Misses: those up to `restored`, and those after it.
-    missed: BTreeMap<(Why, MissKind), u64>,
-    pending: BTreeMap<(Why, MissKind), u64>,
+    missed: SortedMap<(Why, MissKind), u64>,
+    pending: SortedMap<(Why, MissKind), u64>,
     restored: Option<Mark>,
 }
 
@@ -140,14 +139,14 @@ struct Verdict {
 #[derive(Default)]
 struct Ledger<'a> {
     /// By the place of their event.
-    accounts: BTreeMap<usize, Account<'a>>,
+    accounts: SortedMap<usize, Account<'a>>,
     /// The faults that have begun, and have not been over for long.
     recent: Vec<usize>,
     now: Mark,
     /// The latest verdicts: of all, by service, and on misses that no fault caused by itself.
     latest: Option<Verdict>,
-    by_service: BTreeMap<Option<ServiceId>, Verdict>,
-    after_effects: BTreeMap<Why, Verdict>,
+    by_service: SortedMap<Option<ServiceId>, Verdict>,
+    after_effects: SortedMap<Why, Verdict>,
 }
 
 impl Ledger<'_> {
@@ -335,8 +334,8 @@ fn read_load<'a>(
                 began: ledger.now,
                 excess: Excess::after_fault(ledger.now.requests),
                 stated: Excess::of_stated_errors(stated),
-                missed: BTreeMap::new(),
-                pending: BTreeMap::new(),
+                missed: SortedMap::new(),
+                pending: SortedMap::new(),
                 restored: None,
             };
             ledger.accounts.insert(place, account);
@@ -390,7 +389,7 @@ pub(super) fn measure(
     incidents: &mut [Incident],
 ) -> Vec<Vec<Charge>> {
     let end = evidence.timeline.end;
-    let mut by_service = vec![BTreeMap::<ServiceId, u64>::new(); incidents.len()];
+    let mut by_service = vec![SortedMap::<ServiceId, u64>::new(); incidents.len()];
     let mut all = Vec::new();
     for load in 0..evidence.scenario.loads.len() {
         let (ledger, charges) = read_load(evidence, events, incidents, load);
