@@ -4,7 +4,8 @@
 //! Contract: nothing in the world reads these records. Workers are examined only while requests
 //! fail, and at most once in [`Symptoms::INTERVAL`].
 
-use hms_machine::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use hms_machine::{AgentId, Cause, Duration, Instant, Machine, Record, ServiceId};
 use hms_scenario::model::Health;
 use slotmap::SecondaryMap;
@@ -18,14 +19,14 @@ use super::{Recorder, World};
 #[derive(Clone, Debug, Default)]
 pub struct Symptoms {
     /// When replicas of a service had no free worker.
-    pub saturation: SortedMap<ServiceId, Vec<Saturation>>,
+    pub saturation: BTreeMap<ServiceId, Vec<Saturation>>,
     /// Replicas that health checks took out although they worked.
     pub failed_checks: Vec<FailedCheck>,
     /// The lookups at each cache.
-    pub lookups: SortedMap<ServiceId, Vec<Lookups>>,
+    pub lookups: BTreeMap<ServiceId, Vec<Lookups>>,
     next_look: Instant,
     /// Dependencies that did not respond when a process last asked whether they are there.
-    missing: SortedSet<(InstanceId, ServiceId)>,
+    missing: BTreeSet<(InstanceId, ServiceId)>,
 }
 
 impl Symptoms {
@@ -139,7 +140,7 @@ impl<M: Machine> World<M> {
         }
         self.recorder.symptoms.next_look = now.saturating_add(Symptoms::INTERVAL);
         let saturated = self.instances.iter().filter(|process| self.is_saturated(process));
-        let services: SortedSet<_> = saturated.map(|process| process.place.service).collect();
+        let services: BTreeSet<_> = saturated.map(|process| process.place.service).collect();
         if services.is_empty() {
             return;
         }
@@ -161,9 +162,9 @@ impl<M: Machine> World<M> {
         let attempts =
             self.recorder.reasons.of(service).map_or(0, |tally| tally.calls + tally.retries);
         let mut row = Saturation { at, attempts, ..Saturation::default() };
-        let mut waits: SortedMap<ServiceId, (u32, Duration)> = SortedMap::new();
+        let mut waits: BTreeMap<ServiceId, (u32, Duration)> = BTreeMap::new();
         let servers = self.connections.servers().map(|id| self.place(id));
-        let connected: SortedSet<_> =
+        let connected: BTreeSet<_> =
             servers.filter(|place| place.service == service).map(|place| place.agent).collect();
         let own = self.instances.iter().filter(|process| process.place.service == service);
         for process in own.filter(|process| self.is_working(process)) {

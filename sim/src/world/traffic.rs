@@ -3,7 +3,8 @@
 //! Contract: it is recorded only on request, nothing in the world reads it, and the trace hash does
 //! not contain it. A run has at most [`INTERVALS_MAX`] intervals, however long it is.
 
-use hms_machine::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use hms_machine::{CallSource, Duration, Instant, Reason, ServiceId};
 
 use super::calls::Ending;
@@ -54,16 +55,16 @@ pub struct TrafficRow {
     /// The interval begins at this many times [`Traffic::every`].
     pub index: u64,
     /// By caller and callee.
-    pub calls: SortedMap<(CallSource, ServiceId), CallCounts>,
+    pub calls: BTreeMap<(CallSource, ServiceId), CallCounts>,
     /// By callee.
-    pub services: SortedMap<ServiceId, ServiceCounts>,
+    pub services: BTreeMap<ServiceId, ServiceCounts>,
 }
 
 /// What is collected for a service until its interval ends.
 #[derive(Clone, Debug, Default)]
 struct Collected {
-    latencies: SortedMap<u64, u64>,
-    failures: SortedMap<Reason, u64>,
+    latencies: BTreeMap<u64, u64>,
+    failures: BTreeMap<Reason, u64>,
 }
 
 /// The traffic of a run.
@@ -74,7 +75,7 @@ pub struct Traffic {
     /// The intervals that have ended, in order.
     pub rows: Vec<TrafficRow>,
     present: TrafficRow,
-    collected: SortedMap<ServiceId, Collected>,
+    collected: BTreeMap<ServiceId, Collected>,
 }
 
 impl Traffic {
@@ -85,7 +86,7 @@ impl Traffic {
             every: Duration::from_secs(seconds),
             rows: Vec::new(),
             present: TrafficRow::default(),
-            collected: SortedMap::new(),
+            collected: BTreeMap::new(),
         }
     }
 
@@ -157,7 +158,7 @@ fn rounded_up(nanos: u64) -> u64 {
     nanos | ((1 << dropped) - 1)
 }
 
-fn p99(latencies: &SortedMap<u64, u64>) -> Option<Duration> {
+fn p99(latencies: &BTreeMap<u64, u64>) -> Option<Duration> {
     let mut above = latencies.values().sum::<u64>() / 100;
     for (nanos, count) in latencies.iter().rev() {
         if *count > above {

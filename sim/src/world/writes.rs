@@ -3,7 +3,8 @@
 //! A write counts as executed when its work and its wait are over, whatever becomes of its
 //! response. It is known by its content id, which no retry changes.
 
-use hms_machine::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use hms_machine::{Duration, Instant, Machine, ServiceId};
 use hms_scenario::model::Scenario;
 
@@ -26,7 +27,7 @@ pub(super) fn root_of(load: usize, ordinal: u64) -> u64 {
 #[derive(Clone, Debug)]
 pub(super) struct Writes {
     /// See [`Scenario::writes`].
-    pub(super) operations: SortedSet<(ServiceId, usize)>,
+    pub(super) operations: BTreeSet<(ServiceId, usize)>,
     executed: RecentIds,
     /// The requests of clients that have been counted.
     counted: RecentIds,
@@ -35,7 +36,7 @@ pub(super) struct Writes {
 impl Writes {
     pub(super) fn new(scenario: &Scenario) -> Self {
         Writes {
-            operations: scenario.writes().into_iter().collect(),
+            operations: scenario.writes(),
             executed: RecentIds::default(),
             counted: RecentIds::default(),
         }
@@ -45,8 +46,8 @@ impl Writes {
 #[derive(Clone, Debug, Default)]
 struct RecentIds {
     since: Instant,
-    newer: SortedSet<u64>,
-    older: SortedSet<u64>,
+    newer: BTreeSet<u64>,
+    older: BTreeSet<u64>,
 }
 
 impl RecentIds {

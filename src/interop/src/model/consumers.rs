@@ -4,20 +4,20 @@
 //! that sent the message. It becomes a child of that span here, with all spans below it. A batch
 //! counts for its first message.
 
-use hms_machine::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::traces::{Kind, Span, SpanKey, Spans};
 
 /// Moves each consumer into the trace of its producer, if the files have that.
 pub(super) fn join_producers(spans: &mut Spans) {
     let links = std::mem::take(&mut spans.links);
-    let traces = SortedSet::from_iter(links.iter().flat_map(|(from, to)| [from.0, to.0]));
+    let traces = BTreeSet::from_iter(links.iter().flat_map(|(from, to)| [from.0, to.0]));
     let linked = spans.list.iter().filter(|span| traces.contains(&span.trace));
-    let by_key: SortedMap<SpanKey, &Span> = linked.map(|span| (span.key(), span)).collect();
+    let by_key: BTreeMap<SpanKey, &Span> = linked.map(|span| (span.key(), span)).collect();
     // The span that receives a batch may have the same links as those that process it.
     let batches =
-        SortedSet::from_iter(links.keys().filter_map(|key| Some(by_key.get(key)?.parent_key())));
-    let mut parents = SortedMap::new();
+        BTreeSet::from_iter(links.keys().filter_map(|key| Some(by_key.get(key)?.parent_key())));
+    let mut parents = BTreeMap::new();
     for (key, span) in &by_key {
         let parent = by_key.get(&span.parent_key());
         let has_caller = parent.is_some_and(|parent| {
@@ -44,10 +44,10 @@ pub(super) fn join_producers(spans: &mut Spans) {
 }
 
 /// For each span, the trace of its oldest ancestor.
-fn traces_of_roots(parents: &SortedMap<SpanKey, SpanKey>) -> SortedMap<SpanKey, u128> {
-    let mut homes = SortedMap::new();
+fn traces_of_roots(parents: &BTreeMap<SpanKey, SpanKey>) -> BTreeMap<SpanKey, u128> {
+    let mut homes = BTreeMap::new();
     for mut key in parents.keys() {
-        let mut passed = SortedSet::new();
+        let mut passed = BTreeSet::new();
         while !homes.contains_key(key)
             && passed.insert(*key)
             && let Some(parent) = parents.get(key)

@@ -3,7 +3,7 @@
 //! A gateway is the proxy through which users call a service, and a scenario has it as `gateways`
 //! of the load. As a service, it would stand behind a second proxy that does not exist.
 
-use hms_machine::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::note::{Note, NoteKind};
 use crate::traces::{Recorder, Span, SpanKey, Spans, Symbol};
@@ -16,24 +16,23 @@ pub(super) fn remove(spans: &mut Spans) -> Vec<Note> {
         Recorder::Proxy => spans.name(span.service).starts_with("istio-ingress"),
         Recorder::Application => false,
     };
-    let mut gateways: SortedSet<Symbol> = SortedSet::new();
+    let mut gateways: BTreeSet<Symbol> = BTreeSet::new();
     gateways.extend(spans.list.iter().filter(is_of_gateway).map(|span| span.service));
     let of_gateways = spans.list.iter().filter(|span| gateways.contains(&span.service));
-    let mut by_key: SortedMap<SpanKey, Span> =
-        of_gateways.map(|span| (span.key(), *span)).collect();
-    let mut passed = SortedSet::new();
+    let mut by_key: BTreeMap<SpanKey, Span> = of_gateways.map(|span| (span.key(), *span)).collect();
+    let mut passed = BTreeSet::new();
     for span in spans.list.iter().filter(|span| !gateways.contains(&span.service)) {
         // In Zipkin, the server's span has the id and the parent of the client's.
         let shared = by_key.remove(&span.key());
         let gateway = shared.as_ref().or(by_key.get(&span.parent_key()));
         passed.extend(gateway.map(|gateway| (gateway.service, gateway.trace)));
     }
-    let gateways = SortedSet::from_iter(passed.iter().map(|(gateway, _)| *gateway));
+    let gateways = BTreeSet::from_iter(passed.iter().map(|(gateway, _)| *gateway));
     by_key.retain(|_, span| gateways.contains(&span.service));
-    let received = SortedSet::from_iter(by_key.values().map(|span| (span.service, span.trace)));
+    let received = BTreeSet::from_iter(by_key.values().map(|span| (span.service, span.trace)));
     spans.list.retain(|span| !gateways.contains(&span.service));
     for span in &mut spans.list {
-        let mut seen = SortedSet::new();
+        let mut seen = BTreeSet::new();
         while let Some(gateway) = by_key.get(&span.parent_key())
             && seen.insert(gateway.id)
         {

@@ -6,7 +6,7 @@
 //! not traced is known only if its callers' spans name it. The nodes of one database count as
 //! several services, unless `peer.service` names it.
 
-use hms_machine::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::concurrency::Concurrency;
 use super::requests::{Origin, Requests};
@@ -35,7 +35,7 @@ pub(super) struct SeveralSystems {
 }
 
 /// The location of each symbol of a service that has one.
-type Located = SortedMap<Symbol, Location>;
+type Located = BTreeMap<Symbol, Location>;
 
 /// Keeps the traces of the chosen namespaces, and gives each service one symbol.
 pub(super) fn name_services(spans: &mut Spans) -> Result<Vec<Note>, SeveralSystems> {
@@ -44,18 +44,18 @@ pub(super) fn name_services(spans: &mut Spans) -> Result<Vec<Note>, SeveralSyste
     let mut notes =
         Vec::from_iter((0..LEVELS.len()).filter_map(|level| keep_chosen(spans, &located, level)));
     // `collect` would sort a copy of the whole list.
-    let mut symbols = SortedSet::new();
+    let mut symbols = BTreeSet::new();
     symbols.extend(spans.list.iter().map(|span| span.service));
     located.retain(|symbol, _| symbols.contains(symbol));
-    let mut names: SortedMap<Symbol, String> =
+    let mut names: BTreeMap<Symbol, String> =
         symbols.iter().map(|symbol| (*symbol, spans.name(*symbol).to_owned())).collect();
     join_sidecars(&mut names);
     for (level, heading) in LEVELS.into_iter().enumerate() {
         let stated = located.iter().map(|(symbol, location)| (*symbol, location[level]));
-        let places: SortedMap<Symbol, Symbol> =
+        let places: BTreeMap<Symbol, Symbol> =
             stated.filter(|(_, place)| *place != Symbol::default()).collect();
         keep_apart(&mut names, &places, heading, spans)?;
-        let places: SortedSet<&str> = places.values().map(|place| spans.name(*place)).collect();
+        let places: BTreeSet<&str> = places.values().map(|place| spans.name(*place)).collect();
         notes.extend(Note::listing(
             NoteKind::Measured,
             &format!("{heading} of the traces"),
@@ -65,7 +65,7 @@ pub(super) fn name_services(spans: &mut Spans) -> Result<Vec<Note>, SeveralSyste
     let intern = |(symbol, name): (Symbol, String)| {
         (symbol, spans.intern(if name.is_empty() { "unknown" } else { &name }))
     };
-    let renamed: SortedMap<Symbol, Symbol> = names.into_iter().map(intern).collect();
+    let renamed: BTreeMap<Symbol, Symbol> = names.into_iter().map(intern).collect();
     for span in &mut spans.list {
         span.service = renamed[&span.service];
     }
@@ -74,12 +74,12 @@ pub(super) fn name_services(spans: &mut Spans) -> Result<Vec<Note>, SeveralSyste
 
 /// Drops the traces that pass only other places of a level than the chosen ones.
 fn keep_chosen(spans: &mut Spans, located: &Located, level: usize) -> Option<Note> {
-    let places: SortedSet<Symbol> = located.values().map(|location| location[level]).collect();
-    let chosen: SortedSet<_> = places.intersection(&spans.chosen_namespaces).copied().collect();
+    let places: BTreeSet<Symbol> = located.values().map(|location| location[level]).collect();
+    let chosen = &places & &spans.chosen_namespaces;
     if chosen.is_empty() {
         return None;
     }
-    let mut passes: SortedMap<u128, bool> = SortedMap::new();
+    let mut passes: BTreeMap<u128, bool> = BTreeMap::new();
     for span in &spans.list {
         if let Some(location) = located.get(&span.service)
             && location[level] != Symbol::default()
@@ -96,8 +96,8 @@ fn keep_chosen(spans: &mut Spans, located: &Located, level: usize) -> Option<Not
 
 /// Gives a sidecar (`cart.shop`) the name of its application (`cart`), if that is traced as well
 /// and has no other.
-fn join_sidecars(names: &mut SortedMap<Symbol, String>) {
-    let all: SortedSet<String> = names.values().cloned().collect();
+fn join_sidecars(names: &mut BTreeMap<Symbol, String>) {
+    let all: BTreeSet<String> = names.values().cloned().collect();
     for name in names.values_mut() {
         let Some((application, namespace)) = name.split_once('.') else { continue };
         let prefix = format!("{application}.");
@@ -112,21 +112,21 @@ fn join_sidecars(names: &mut SortedMap<Symbol, String>) {
 /// Adds the place to a name that is in several, as in `api.billing`. Only a trace that passes two
 /// of them shows that they belong to one system.
 fn keep_apart(
-    names: &mut SortedMap<Symbol, String>,
-    places: &SortedMap<Symbol, Symbol>,
+    names: &mut BTreeMap<Symbol, String>,
+    places: &BTreeMap<Symbol, Symbol>,
     level: &'static str,
     spans: &Spans,
 ) -> Result<(), SeveralSystems> {
-    let mut by_name: SortedMap<String, SortedMap<Symbol, &str>> = SortedMap::new();
+    let mut by_name: BTreeMap<String, BTreeMap<Symbol, &str>> = BTreeMap::new();
     for (symbol, place) in places {
         by_name.entry(names[symbol].clone()).or_default().insert(*symbol, spans.name(*place));
     }
     for (service, own) in by_name {
-        let distinct: SortedSet<&str> = own.values().copied().collect();
+        let distinct: BTreeSet<&str> = own.values().copied().collect();
         if distinct.len() == 1 {
             continue;
         }
-        let mut first_places = SortedMap::new();
+        let mut first_places = BTreeMap::new();
         let mut visited =
             spans.list.iter().filter_map(|span| Some((span.trace, own.get(&span.service)?)));
         if visited.all(|(trace, place)| *first_places.entry(trace).or_insert(place) == place) {
@@ -143,18 +143,18 @@ fn keep_apart(
 pub(super) fn number_callees(
     requests: &Requests,
     names: &mut Spans,
-) -> SortedMap<(Symbol, Address), Symbol> {
-    let mut by_peer: SortedMap<Symbol, SortedSet<Address>> = SortedMap::new();
+) -> BTreeMap<(Symbol, Address), Symbol> {
+    let mut by_peer: BTreeMap<Symbol, BTreeSet<Address>> = BTreeMap::new();
     for leaf in requests.list.iter().filter(|request| request.origin == Origin::Leaf) {
         let exchange = names.exchange(requests.span(leaf));
         by_peer.entry(exchange.peer).or_default().insert(exchange.address);
     }
-    let mut taken: SortedSet<Symbol> = by_peer.keys().copied().collect();
+    let mut taken: BTreeSet<Symbol> = by_peer.keys().copied().collect();
     by_peer.retain(|_, addresses| (2..=ADDRESSES_MAX).contains(&addresses.len()));
     if !by_peer.is_empty() {
         taken.extend(requests.spans.iter().map(|span| span.service));
     }
-    let mut numbered = SortedMap::new();
+    let mut numbered = BTreeMap::new();
     for (peer, addresses) in by_peer {
         let is_whole = |address: &&Address| {
             !addresses.iter().any(|other| other != *address && may_mean(address, other))
@@ -190,7 +190,7 @@ fn may_mean(address: &Address, server: &Address) -> bool {
 pub(super) fn replicas(visits: &[Visit], concurrency: &Concurrency) -> Option<u32> {
     let named = running(visits, |visit| visit.instance.replica.into())?;
     let address = |visit: &Visit| u32::from(visit.instance.host) << 16 | u32::from(visit.port);
-    let mut addresses = SortedMap::new();
+    let mut addresses = BTreeMap::new();
     let may_be_worker = |visit: &Visit| {
         let has_pod = visit.instance.replica != visit.instance.process;
         !has_pod
@@ -208,7 +208,7 @@ pub(super) fn running(visits: &[Visit], name: impl Fn(&Visit) -> u32) -> Option<
     let mut requests: Vec<(u64, u32)> = named.map(|visit| (visit.sent, name(visit))).collect();
     requests.sort_unstable();
     // Time is counted in requests, so that gaps in the recording do not matter.
-    let mut pods: SortedMap<u32, Vec<usize>> = SortedMap::new();
+    let mut pods: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
     for (turn, (_, pod)) in requests.iter().enumerate() {
         pods.entry(*pod).or_default().push(turn);
     }

@@ -4,9 +4,9 @@
 //! of object. Keys may come in any order, and a list stands for its elements.
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 
-use hms_machine::sorted::SortedMap;
 use serde::de::{self, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::error::Category;
 
@@ -223,7 +223,7 @@ struct Open {
     /// The reference of the span that names its parent.
     parent: Option<Reference>,
     /// The processes of a Jaeger trace. Until it ends, a span's service is the id of its process.
-    processes: SortedMap<Symbol, Draft>,
+    processes: BTreeMap<Symbol, Draft>,
     /// `None` until the key of a pair is read.
     pair_key: Option<Option<Attribute>>,
     pair_value: String,

@@ -1,6 +1,6 @@
 //! Spans of 64 bytes each, and the names that they share.
 
-use hms_machine::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Flaw;
 use super::exchange::Exchange;
@@ -179,7 +179,7 @@ impl Span {
 pub struct Spans {
     pub(crate) list: Vec<Span>,
     /// For the span of a consumer, the first span that it links to.
-    pub(crate) links: SortedMap<SpanKey, SpanKey>,
+    pub(crate) links: BTreeMap<SpanKey, SpanKey>,
     /// Spans without a usable start or duration, which are not in the list.
     pub(crate) untimed: usize,
     /// The files that were read.
@@ -187,20 +187,20 @@ pub struct Spans {
     /// Tables whose durations have no stated unit, with the unit that was taken.
     pub(crate) assumed_units: Vec<(String, &'static str)>,
     /// The columns of tables that were not read.
-    pub(crate) unused_columns: SortedSet<String>,
+    pub(crate) unused_columns: BTreeSet<String>,
     /// For each column of a table, the number of values that were not understood.
-    pub(crate) unknown_values: SortedMap<String, usize>,
+    pub(crate) unknown_values: BTreeMap<String, usize>,
     /// A service has a further symbol for each location, since a span has no room for that.
-    pub(crate) located: SortedMap<(Symbol, Location), Symbol>,
-    pub(crate) chosen_namespaces: SortedSet<Symbol>,
+    pub(crate) located: BTreeMap<(Symbol, Location), Symbol>,
+    pub(crate) chosen_namespaces: BTreeSet<Symbol>,
     /// The name of symbol 1 comes first.
     names: Vec<Box<str>>,
-    symbols: SortedMap<Box<str>, Symbol>,
+    symbols: BTreeMap<Box<str>, Symbol>,
     exchanges: Vec<Exchange>,
-    exchange_positions: SortedMap<Exchange, u32>,
+    exchange_positions: BTreeMap<Exchange, u32>,
     /// Number 1 comes first.
     instances: Vec<Instance>,
-    instance_numbers: SortedMap<Instance, u16>,
+    instance_numbers: BTreeMap<Instance, u16>,
 }
 
 impl Spans {
@@ -234,7 +234,7 @@ impl Spans {
         let prefix = format!("{service}.");
         let later = self.symbols.range(Box::<str>::from(prefix.as_str())..);
         let endings = later.map_while(|(name, host)| Some((name.strip_prefix(&prefix)?, *host)));
-        let hosts: SortedSet<Symbol> =
+        let hosts: BTreeSet<Symbol> =
             endings.filter(|(ending, _)| is_its_namespace(ending)).map(|(_, host)| host).collect();
         if hosts.is_empty() {
             return;

@@ -1,8 +1,7 @@
 //! One quantity of a pod or a service over time.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
-
-use hms_machine::sorted::{SortedMap, SortedSet};
 
 use crate::model::quantile;
 
@@ -15,7 +14,7 @@ const NEAR: i64 = 60_000;
 pub(super) const AGREEMENT: f64 = 1.25;
 
 /// Values by their time in ms since 1970.
-pub(super) type Points = SortedMap<i64, f64>;
+pub(super) type Points = BTreeMap<i64, f64>;
 
 #[derive(Clone, Debug)]
 pub(super) struct Curve {
@@ -41,7 +40,7 @@ impl Curve {
         let step = parts.iter().map(|part| part.step).max().unwrap_or_default();
         let mut points = Points::new();
         let mut pods = 0;
-        for &at in SortedSet::from_iter(parts.iter().flat_map(|part| part.points.keys())) {
+        for &at in BTreeSet::from_iter(parts.iter().flat_map(|part| part.points.keys())) {
             if points.last_key_value().is_none_or(|(last, _)| at - last > step / 2) {
                 let values = Vec::from_iter(parts.iter().filter_map(|part| part.at(at)));
                 pods = pods.max(values.len());

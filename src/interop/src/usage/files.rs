@@ -1,8 +1,9 @@
 //! Reads exports into one curve for each quantity and service.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use hms_dataset::DatasetError;
 use hms_dataset::monitoring::{Reading, readings};
-use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::curve::{Curve, Points};
 use super::series::{Identity, Meaning, Quantity, Services, label, meaning};
@@ -55,8 +56,8 @@ pub(super) struct Key {
 /// The series of one quantity in one file.
 #[derive(Default)]
 struct Group {
-    services: SortedSet<usize>,
-    times: SortedSet<i64>,
+    services: BTreeSet<usize>,
+    times: BTreeSet<i64>,
     series: usize,
     /// For each series that keeps rising, by how much a second.
     slopes: Vec<f64>,
@@ -66,15 +67,15 @@ struct Reader<'a> {
     model: &'a Model,
     services: &'a Services<'a>,
     notes: &'a mut Vec<Note>,
-    parts: SortedMap<Key, Vec<Series>>,
+    parts: BTreeMap<Key, Vec<Series>>,
     /// The namespace and the cluster of each service.
-    places: SortedMap<(usize, &'static str), String>,
+    places: BTreeMap<(usize, &'static str), String>,
     /// The names of series that measure something else.
-    others: SortedSet<String>,
+    others: BTreeSet<String>,
     /// The names that mean no service.
-    strangers: SortedSet<String>,
+    strangers: BTreeSet<String>,
     /// For a quantity, the first file that has it only for such names.
-    foreign: SortedMap<Quantity, String>,
+    foreign: BTreeMap<Quantity, String>,
 }
 
 pub(super) fn read(
@@ -82,16 +83,16 @@ pub(super) fn read(
     model: &Model,
     services: &Services<'_>,
     notes: &mut Vec<Note>,
-) -> Result<SortedMap<Key, Curve>, BadInput> {
+) -> Result<BTreeMap<Key, Curve>, BadInput> {
     let mut reader = Reader {
         model,
         services,
         notes,
-        parts: SortedMap::new(),
-        places: SortedMap::new(),
-        others: SortedSet::new(),
-        strangers: SortedSet::new(),
-        foreign: SortedMap::new(),
+        parts: BTreeMap::new(),
+        places: BTreeMap::new(),
+        others: BTreeSet::new(),
+        strangers: BTreeSet::new(),
+        foreign: BTreeMap::new(),
     };
     for source in sources {
         reader.file(source)?;
@@ -102,7 +103,7 @@ pub(super) fn read(
         (NoteKind::Ignored, "series that are neither CPU use nor request rates"),
         reader.others,
     );
-    let mut curves = SortedMap::new();
+    let mut curves = BTreeMap::new();
     for (Key { quantity, service }, series) in reader.parts {
         let total = Total {
             quantity,
@@ -127,7 +128,7 @@ impl Reader<'_> {
         let file = source.name.as_str();
         let all =
             readings(&source.text).map_err(|error| unreadable(file, error))?.unwrap_or_default();
-        let mut groups: SortedMap<Quantity, Group> = SortedMap::new();
+        let mut groups: BTreeMap<Quantity, Group> = BTreeMap::new();
         let mut foreign = None;
         let mut is_unclear = false;
         for reading in &all {
@@ -210,7 +211,7 @@ impl Reader<'_> {
             }
             let cause = format!(
                 "the metrics are of other services ({}) than the traces ({})",
-                some_of(Vec::from_iter(&self.strangers).into_iter()),
+                some_of(self.strangers.iter()),
                 some_of(self.model.services.iter().map(|service| &service.name))
             );
             let fix = "export the traced services by pod or by name, or add the manifests that \

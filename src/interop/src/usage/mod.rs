@@ -19,11 +19,11 @@ mod series;
 mod tests;
 mod totals;
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use hms_dataset::monitoring::format_time;
 use hms_machine::format::three_digits;
-use hms_machine::sorted::SortedMap;
 
 use self::curve::{AGREEMENT, Curve};
 pub use self::files::recognize;
@@ -60,7 +60,7 @@ pub struct Usage {
     /// the user states none.
     pub sampling: Option<f64>,
     /// The cores that all replicas of a service use for the traced load.
-    pub(crate) cores: SortedMap<usize, f64>,
+    pub(crate) cores: BTreeMap<usize, f64>,
     pub(crate) peak: Option<Peak>,
     pub(crate) notes: Vec<Note>,
 }
@@ -81,7 +81,7 @@ struct Comparison<'a> {
     /// Of the traces; ms since 1970.
     periods: Vec<RangeInclusive<i64>>,
     /// Each curve, with its mean in these periods.
-    curves: SortedMap<Key, (Curve, f64)>,
+    curves: BTreeMap<Key, (Curve, f64)>,
 }
 
 /// Joins [recognized](recognize) files with the traces. A `sampling` below 1 counts as stated.
@@ -150,7 +150,7 @@ impl<'a> Comparison<'a> {
         let periods = Vec::from_iter(
             model.periods.times.iter().map(|period| millis(period.start())..=millis(period.end())),
         );
-        let mut curves = SortedMap::new();
+        let mut curves = BTreeMap::new();
         for (key, curve) in files::read(sources, model, &services, notes)? {
             let Some(mean) = curve.during(&periods) else {
                 let cause = format!(

@@ -3,8 +3,9 @@
 //! `rate()` removes a metric's name, and a legend replaces it. So units, labels and at last the
 //! file's name count too. The values never decide: 2 may be cores or requests per second.
 
+use std::collections::BTreeMap;
+
 use hms_dataset::monitoring::Reading;
-use hms_machine::sorted::SortedMap;
 
 use crate::label::is_among;
 use crate::model::{Model, Role};
@@ -63,7 +64,7 @@ pub(super) enum Meaning {
 /// The services of a model by all their names.
 pub(super) struct Services<'a> {
     names: Names,
-    positions: SortedMap<&'a str, usize>,
+    positions: BTreeMap<&'a str, usize>,
     /// By position.
     pub(super) declared: Vec<Option<&'a DeclaredService>>,
 }
@@ -93,15 +94,15 @@ pub(super) struct Identity {
     pub(super) pod: Option<String>,
     pub(super) reporter: Reporter,
     /// The labels that say what is measured. The rest of a legend counts as one.
-    pub(super) labels: SortedMap<String, String>,
+    pub(super) labels: BTreeMap<String, String>,
     /// The labels that say who has collected it.
-    pub(super) scraper: SortedMap<String, String>,
+    pub(super) scraper: BTreeMap<String, String>,
 }
 
 impl Identity {
     pub(super) fn new(reading: &Reading, owner: &Owner<'_>, quantity: Quantity) -> Identity {
-        let mut labels = SortedMap::new();
-        let mut scraper = SortedMap::new();
+        let mut labels = BTreeMap::new();
+        let mut scraper = BTreeMap::new();
         for (name, value) in reading.labels().iter().filter(|(_, value)| !value.is_empty()) {
             let key = plain_key(name);
             if is_among(&key, SCRAPERS) || (owner.pod.is_some() && is_among(&key, SCRAPERS_OF_PODS))
@@ -154,7 +155,7 @@ impl<'a> Services<'a> {
         let servers =
             model.services.iter().zip(0..).filter(|(service, _)| service.role != Role::Client);
         let positions =
-            SortedMap::from_iter(servers.map(|(service, index)| (service.name.as_str(), index)));
+            BTreeMap::from_iter(servers.map(|(service, index)| (service.name.as_str(), index)));
         let traced = Names::new(positions.keys().copied());
         let mut names = traced.clone();
         let mut declared = vec![None; model.services.len()];

@@ -11,7 +11,7 @@ type Series<'a> = (&'a str, &'a dyn Fn(f64) -> f64);
 fn response(name: &str, series: &[Series<'_>]) -> Source {
     let entry = |(labels, value): &Series<'_>| {
         let labels =
-            SortedMap::from_iter(labels.split(',').filter_map(|label| label.split_once('=')));
+            BTreeMap::from_iter(labels.split(',').filter_map(|label| label.split_once('=')));
         let point = |minute: u32| json!([60 * minute, value(minute.into()).to_string()]);
         json!({ "metric": labels, "values": Vec::from_iter((0..420).map(point)) })
     };
@@ -63,7 +63,7 @@ fn pods_add_up_without_sidecars_totals_and_repeated_files() {
         ],
     );
     let found = usage(&[cpu.clone(), cpu]);
-    assert_eq!(found.cores, SortedMap::from([(0, 0.375)]));
+    assert_eq!(found.cores, BTreeMap::from([(0, 0.375)]));
     assert!(found.notes[0].text.ends_with("not in the traces: grafana"));
 }
 
@@ -122,7 +122,7 @@ fn only_the_cpu_that_the_serving_container_uses_is_work() {
         table("CPU in millicores.csv", "web-0 cpu", "250"),
     ] {
         let found = usage(std::slice::from_ref(&source));
-        assert_eq!(found.cores, SortedMap::from([(0, 0.25)]), "{:.200}", source.text);
+        assert_eq!(found.cores, BTreeMap::from([(0, 0.25)]), "{:.200}", source.text);
         assert_eq!(found.sampling, None);
     }
 }
@@ -135,7 +135,7 @@ fn headings_units_and_at_last_the_name_of_the_file_say_what_a_table_has() {
         table("a.csv", "PodName,CpuUsage(%),NodeCpuUsage(%),Reads", "web-0,50,3,9"),
         table("cpu.csv", "pod,Value", "web-0,0.25"),
     ] {
-        assert_eq!(usage(&[cpu]).cores, SortedMap::from([(0, 0.25)]));
+        assert_eq!(usage(&[cpu]).cores, BTreeMap::from([(0, 0.25)]));
     }
     assert_eq!(usage(&[table("a.csv", "web", "6K req/min")]).sampling, Some(0.1));
     assert_eq!(usage(&[table("errors.csv", "web", "1 req/s")]).sampling, None);

@@ -6,7 +6,7 @@
 //! - Series with the same name and the same keys of labels are parts of one breakdown, and are added.
 //! - Of several breakdowns, such as a total and its statuses, the largest counts at each time.
 
-use hms_machine::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::curve::{AGREEMENT, Curve, Points};
 use super::series::{CONTAINER, Identity, Quantity, plain_key};
@@ -28,7 +28,7 @@ pub(super) struct Series {
 }
 
 /// What was decided: the items of notes, by their kind and heading.
-pub(super) type Decisions = SortedMap<(NoteKind, &'static str), SortedSet<String>>;
+pub(super) type Decisions = BTreeMap<(NoteKind, &'static str), BTreeSet<String>>;
 
 /// The file of a series that another one repeats with other values.
 pub(super) struct Conflict {
@@ -49,7 +49,7 @@ impl Total<'_> {
     /// The sum; `None` if all series are those of sidecars.
     pub(super) fn of(mut self, all: Vec<Series>) -> Result<Option<Curve>, Conflict> {
         let nearest = all.iter().map(|series| series.identity.reporter).min();
-        let mut by_pod: SortedMap<Option<String>, Vec<Series>> = SortedMap::new();
+        let mut by_pod: BTreeMap<Option<String>, Vec<Series>> = BTreeMap::new();
         for series in all.into_iter().filter(|series| Some(series.identity.reporter) == nearest) {
             by_pod.entry(series.identity.pod.clone()).or_default().push(series);
         }
@@ -76,7 +76,7 @@ impl Total<'_> {
     /// Leaves out the sidecars of a pod, and the total that cAdvisor reports beside its containers.
     fn keep_application(&mut self, all: &mut Vec<Series>) {
         let container = |series: &Series| series.identity.labels.get(CONTAINER).cloned();
-        let names = SortedSet::from_iter(all.iter().filter_map(container));
+        let names = BTreeSet::from_iter(all.iter().filter_map(container));
         let serving = self.container.filter(|name| names.contains(*name));
         let is_sidecar = |name: &str| match serving {
             Some(serving) => name != serving,
@@ -93,7 +93,7 @@ impl Total<'_> {
         // Copies of a rare status may differ by much, and that does not matter.
         let largest = all.iter().map(|series| series.curve.mean()).fold(0.0, f64::max);
         let tolerance = largest - largest / AGREEMENT;
-        let mut distinct: SortedMap<_, Series> = SortedMap::new();
+        let mut distinct: BTreeMap<_, Series> = BTreeMap::new();
         for series in all {
             let key = (series.identity.name.clone(), series.identity.labels.clone());
             let Some(first) = distinct.get_mut(&key) else {
@@ -123,7 +123,7 @@ impl Total<'_> {
     }
 
     fn largest_breakdown(&mut self, all: Vec<Series>) -> Option<Curve> {
-        let mut breakdowns: SortedMap<Vec<String>, Vec<Series>> = SortedMap::new();
+        let mut breakdowns: BTreeMap<Vec<String>, Vec<Series>> = BTreeMap::new();
         for series in all {
             let Identity { name, labels, .. } = &series.identity;
             let keys = [name].into_iter().chain(labels.keys()).filter(|key| !key.is_empty());
@@ -153,8 +153,8 @@ impl Total<'_> {
 }
 
 /// The keys that do not have one value in all sets of labels.
-fn differing_keys<'a>(sets: &[&'a SortedMap<String, String>]) -> Vec<&'a str> {
-    let keys = SortedSet::from_iter(sets.iter().flat_map(|labels| labels.keys()));
+fn differing_keys<'a>(sets: &[&'a BTreeMap<String, String>]) -> Vec<&'a str> {
+    let keys = BTreeSet::from_iter(sets.iter().flat_map(|labels| labels.keys()));
     let differs = |key: &&String| sets.iter().any(|labels| labels.get(*key) != sets[0].get(*key));
     keys.into_iter().filter(differs).map(String::as_str).collect()
 }

@@ -22,7 +22,7 @@ const CHUNK: usize = 64;
 #[derive(Clone)]
 pub struct SortedMap<K, V> {
     /// None is empty, unless it is the only one.
-    chunks: Vec<Vec<(K, V)>>,
+    pub(super) chunks: Vec<Vec<(K, V)>>,
     len: usize,
 }
 
@@ -156,7 +156,8 @@ impl<K, V> SortedMap<K, V> {
 
         // Ascending keys leave full chunks behind; any others split theirs in halves.
         if self.chunks[chunk].len() == CHUNK {
-            let kept = if index == CHUNK { CHUNK } else { CHUNK / 2 };
+            let is_greatest = index == CHUNK && chunk + 1 == self.chunks.len();
+            let kept = if is_greatest { CHUNK } else { CHUNK / 2 };
             let upper = self.chunks[chunk].split_off(kept);
             self.chunks.insert(chunk + 1, upper);
             if index >= kept {

@@ -4,6 +4,9 @@
 //! third of the time to optimize the stack. These keep their entries in short sorted vectors. They
 //! have the order, the method names and the serialized form of `BTreeMap` and `BTreeSet`, which
 //! remain in the interfaces of the libraries that we offer.
+//!
+//! A split moves the list of chunks, which is slow beyond a million keys in random order. Where the
+//! keys grow with a run or an input file, use a B-tree.
 
 mod iterators;
 mod map;

@@ -67,3 +67,10 @@ proptest! {
         );
     }
 }
+
+#[test]
+fn descending_keys_behind_a_full_chunk_share_their_chunks() {
+    let map: SortedMap<u32, ()> = (0..64).chain((64..6_400).rev()).map(|key| (key, ())).collect();
+    assert!(map.keys().copied().eq(0..6_400));
+    assert!(map.chunks.len() <= 200, "{} chunks", map.chunks.len());
+}

@@ -6,6 +6,8 @@
 //! and rollbacks begun in the last 30 s, are not counted. During a change, no stop of a replica
 //! counts as a cascade; during a bad one, no alarm counts as false.
 
+use std::collections::BTreeMap;
+
 use hms_machine::change::{ChangeId, ChangeRecord, ChangeStep, Document, Notice, RELEASE, Setting};
 use hms_machine::sort::SharedSort;
 use hms_machine::sorted::SortedMap;
@@ -41,7 +43,7 @@ pub struct Changes {
     pub adaptations: Vec<Adaptation>,
     /// Blame: each value that finished changes have left other than it was installed, and the place
     /// in `history` of the last to set it.
-    pub blame: SortedMap<String, (Setting, usize)>,
+    pub blame: BTreeMap<String, (Setting, usize)>,
 }
 
 /// A push, or a plan of the optimizer.
@@ -176,7 +178,7 @@ pub(crate) fn check(world: &World<Node>, unchanged: &dyn Fn(Instant) -> Vec<Seri
     }
 }
 
-fn blame(history: &[Change], applied: &Applied<'_>) -> SortedMap<String, (Setting, usize)> {
+fn blame(history: &[Change], applied: &Applied<'_>) -> BTreeMap<String, (Setting, usize)> {
     let documents: SortedMap<_, _> =
         applied.values().flatten().map(|(_, version, document)| (*version, *document)).collect();
     let version = |change: &Change| {
@@ -189,7 +191,7 @@ fn blame(history: &[Change], applied: &Applied<'_>) -> SortedMap<String, (Settin
     let reached = history.iter().enumerate().filter(|(_, change)| change.reached > 0);
     let finished: SortedMap<_, _> =
         reached.filter_map(|(place, change)| Some((u64::from(version(change)?), place))).collect();
-    let mut blame: SortedMap<String, (Setting, usize)> = SortedMap::new();
+    let mut blame: BTreeMap<String, (Setting, usize)> = BTreeMap::new();
     for (document, place) in
         finished.into_iter().filter_map(|(version, place)| Some((*documents.get(&version)?, place)))
     {

@@ -1,8 +1,9 @@
 //! The search of Wing and Gong ("Testing and verifying concurrent objects", 1993) with Lowe's
 //! memory of what was tried ("Testing for linearizability", 2017).
 
+use std::collections::BTreeSet;
+
 use hms_machine::sort::SharedSort;
-use hms_machine::sorted::SortedSet;
 
 use super::{Model, Operation};
 
@@ -87,7 +88,7 @@ pub fn decide<M: Model>(history: &[Operation<M>], states_max: usize) -> Option<b
     let mut left = history.iter().filter(|operation| operation.returned.is_some()).count();
     let mut state = M::State::default();
     let mut done = vec![0u64; history.len().div_ceil(64)];
-    let mut tried = SortedSet::new();
+    let mut tried = BTreeSet::new();
     let mut steps: Vec<(usize, M::State)> = Vec::new();
     let mut place = list.next[HEAD];
     while left > 0 {
