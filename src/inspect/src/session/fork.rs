@@ -12,7 +12,7 @@ use hms_scenario::model::{Deployment, Proxy, Scenario};
 use hms_sim::faults::{Schedule, ScheduledFault, Victims};
 use hms_sim::kernel::RunError;
 use hms_sim::world::Event;
-use hms_stack::{Configuration, Node};
+use hms_stack::{Configuration, Node, is_read_at_boot};
 use hms_trial::ClusterSimulation;
 use thiserror::Error;
 
@@ -28,31 +28,6 @@ pub struct Fork {
     pub stack: Option<Configuration>,
 }
 
-/// Components that a node sets up when it boots, and parameters that it reads only then.
-const READ_AT_BOOT: [&str; 21] = [
-    "active_check.",
-    "anomaly.",
-    "bulkhead.",
-    "checks.",
-    "concurrency.",
-    "connections.",
-    "coordination.",
-    "endpoints.",
-    "health.",
-    "hedge.",
-    "history.",
-    "optimizer.",
-    "outlier.",
-    "passive_check.",
-    "rate_limit.",
-    "retry_budget.",
-    "rollout.",
-    "shedding.",
-    "supervisor.leader_stable",
-    "swim.",
-    "throttle.",
-];
-
 impl Fork {
     /// The settings that it changes from those of `before`, and that a running node may not take
     /// before it boots again. Only a new run applies them for certain.
@@ -66,7 +41,7 @@ impl Fork {
             let changed = one.overrides.settings().filter(|setting| !known.contains(setting));
             names.extend(changed.map(|(_, name, _)| name));
         }
-        names.retain(|name| READ_AT_BOOT.iter().any(|start| name.starts_with(start)));
+        names.retain(|name| is_read_at_boot(name));
         names.sort_unstable();
         names.dedup();
         names
@@ -319,6 +294,7 @@ mod tests {
     fn a_fork_names_the_settings_that_running_nodes_do_not_take() {
         let mut stack = Configuration::default();
         stack.supervisor.enabled = false;
+        stack.health.threshold = 9.0;
         let delayed = |stack: &Configuration| {
             let fork = Fork { scenario: None, stack: Some(stack.clone()) };
             fork.delayed_settings(&Configuration::default())
@@ -326,10 +302,6 @@ mod tests {
         assert_eq!(delayed(&stack), [""; 0]);
         stack.health.enabled = false;
         assert_eq!(delayed(&stack), ["health.enabled"]);
-        let all = parameters(&stack);
-        for start in READ_AT_BOOT {
-            assert!(all.iter().any(|(tunable, _)| tunable.name.starts_with(start)), "{start}");
-        }
     }
 
     #[test]

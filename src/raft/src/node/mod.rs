@@ -14,7 +14,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use hms_machine::sorted::SortedMap;
-use hms_machine::{Instant, NodeId, Purpose, Streams};
+use hms_machine::{Duration, Instant, NodeId, Purpose, Streams};
 
 use crate::configuration::{ChangeError, Configuration};
 use crate::durable::{Ballot, Durable, Snapshot, Write};
@@ -198,6 +198,23 @@ impl<C: Command> Raft<C> {
         raft.effects.extend(snapshot.map(Effect::Restore));
         raft.reset_election_timer();
         Ok(raft)
+    }
+
+    /// Changes the election timeouts and the pause between heartbeats. Timers that run keep their
+    /// time. Servers may differ in these while a change spreads: that can cost an election, but is safe.
+    ///
+    /// # Errors
+    /// If they do not go together with the other settings. Nothing has changed then.
+    pub fn set_timing(
+        &mut self,
+        election_min: Duration,
+        election_max: Duration,
+        heartbeat: Duration,
+    ) -> Result<(), Conflict> {
+        let settings = Settings { election_min, election_max, heartbeat, ..self.settings.clone() };
+        settings.check()?;
+        self.settings = settings;
+        Ok(())
     }
 
     /// The next effect, if there is one.

@@ -75,6 +75,12 @@ impl ActiveChecks {
         checks
     }
 
+    /// Takes other parameters, but stays on or off.
+    pub(crate) fn reconfigure(&mut self, new: ActiveCheckConfiguration) {
+        self.configuration =
+            ActiveCheckConfiguration { enabled: self.configuration.enabled, ..new };
+    }
+
     /// Spreads the first checks evenly over the next interval. `phase`, from 0 to 1, is the place
     /// of the first replica in it. It should be drawn, since a real fault begins at any point
     /// between two checks.

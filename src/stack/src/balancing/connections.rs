@@ -54,6 +54,11 @@ impl Connections {
         Connections { configuration, used, total: 0, waiting: VecDeque::new() }
     }
 
+    /// Takes other parameters, but stays on or off.
+    pub(crate) fn reconfigure(&mut self, new: ConnectionConfiguration) {
+        self.configuration = ConnectionConfiguration { enabled: self.configuration.enabled, ..new };
+    }
+
     /// Makes room for so many replicas. Removed ones keep their count, since attempts at them may
     /// be under way.
     pub fn grow(&mut self, replicas: usize) {

@@ -136,6 +136,13 @@ impl Endpoints {
         Some(std::mem::replace(last_report, LastReport { at: now, number, silent: false }).silent)
     }
 
+    /// Sets for how long a host may be silent.
+    pub(crate) fn set_grace(&mut self, grace: Duration) {
+        if std::mem::replace(&mut self.configuration.node_grace, grace) > grace {
+            self.expire_at = Instant::ZERO;
+        }
+    }
+
     /// The hosts whose grace period has just ended.
     pub fn expire(&mut self, now: Instant) -> Vec<NodeId> {
         let mut expired = Vec::new();

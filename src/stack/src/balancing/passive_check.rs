@@ -50,6 +50,12 @@ impl PassiveChecks {
         checks
     }
 
+    /// Takes other parameters, but stays on or off.
+    pub(crate) fn reconfigure(&mut self, new: PassiveCheckConfiguration) {
+        self.configuration =
+            PassiveCheckConfiguration { enabled: self.configuration.enabled, ..new };
+    }
+
     /// Counts for so many replicas from now on.
     pub fn resize(&mut self, replicas: usize) {
         let count = if self.configuration.enabled && replicas > 1 { replicas } else { 0 };

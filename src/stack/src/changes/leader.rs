@@ -89,6 +89,11 @@ impl Leader {
         Some(Command::Configure { serial: store.serial, data: store.encode() })
     }
 
+    /// See [`Controller::set_abreast`].
+    pub(crate) fn set_abreast(&mut self, hosts: u32) {
+        self.controller.set_abreast(hosts);
+    }
+
     pub(crate) fn proposed(&mut self) {
         self.controller.proposed();
     }

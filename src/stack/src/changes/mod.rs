@@ -17,7 +17,7 @@ use hms_machine::{
 use crate::beliefs::peers::{Peers, Standing};
 use crate::configuration::Configuration;
 use crate::document;
-use crate::rollout::{OpenRequests, Reload, Restarts, Status, Store, reload};
+use crate::rollout::{OpenRequests, Restarts, Status, Store};
 pub(crate) use leader::Leader;
 
 /// Token of a store on its way to the disk. Nothing waits for it: a node that has lost its store
@@ -132,7 +132,6 @@ impl Changes {
     pub(crate) fn take_store(
         &mut self,
         data: &[u8],
-        present: &Configuration,
         agents: &[AgentId],
         now: Instant,
     ) -> Option<bool> {
@@ -145,11 +144,7 @@ impl Changes {
         if !is_baseline && !is_other {
             return None;
         }
-        let changed =
-            document::difference(present, &document::apply(&self.installed, new.document_of(id)));
-        let restarts = is_baseline
-            || old.release_of(id) != new.release_of(id)
-            || changed.keys().any(|name| reload(name) == Reload::Restart);
+        let restarts = is_baseline || old.release_of(id) != new.release_of(id);
         self.restarts.begin(if restarts { agents } else { &[] }, now);
         self.samples.clear();
         Some(is_other)

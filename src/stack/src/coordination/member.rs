@@ -86,6 +86,12 @@ impl Member {
         })
     }
 
+    /// Takes the election timeouts and the heartbeat of a configuration.
+    pub(crate) fn set_timing(&mut self, new: &CoordinationConfiguration) {
+        // A fork may shorten the lease too. This voter keeps its lease, and so the timing that fits it.
+        let _ = self.raft.set_timing(new.election_min, new.election_max, new.heartbeat);
+    }
+
     /// The next thing to do, if there is one.
     pub fn poll(&mut self, now: Instant) -> Option<Output> {
         loop {

@@ -10,7 +10,9 @@ use hms_machine::{Duration, Instant};
 /// A sender's schedule.
 #[derive(Clone, Copy, Debug)]
 pub struct Heartbeats {
+    /// When heartbeat `first` is due.
     start: Instant,
+    first: u64,
     every: Duration,
     next: u64,
 }
@@ -18,7 +20,13 @@ pub struct Heartbeats {
 impl Heartbeats {
     /// Heartbeat 0 is due at `start`, and one every `every` (at least 1 ns) after it.
     pub fn new(start: Instant, every: Duration) -> Self {
-        Heartbeats { start, every: every.max(Duration::from_nanos(1)), next: 0 }
+        Heartbeats { start, first: 0, every: every.max(Duration::from_nanos(1)), next: 0 }
+    }
+
+    /// Goes on at another period, from the heartbeat that is being sent. The numbers have no gap.
+    pub(crate) fn continue_every(&mut self, every: Duration, now: Instant) {
+        let first = self.next.saturating_sub(1);
+        *self = Heartbeats { first, next: self.next, ..Heartbeats::new(now, every) };
     }
 
     /// The number of the heartbeat to send now, if one is due.
@@ -26,7 +34,8 @@ impl Heartbeats {
         if now < self.deadline() {
             return None;
         }
-        let sequence = now.saturating_since(self.start).as_nanos() / self.every.as_nanos();
+        let periods = now.saturating_since(self.start).as_nanos() / self.every.as_nanos();
+        let sequence = self.first + periods;
         self.next = sequence + 1;
         Some(sequence)
     }
@@ -38,7 +47,7 @@ impl Heartbeats {
 
     /// When the next heartbeat is due.
     pub fn deadline(&self) -> Instant {
-        self.start.saturating_add(self.every.saturating_mul(self.next))
+        self.start.saturating_add(self.every.saturating_mul(self.next - self.first))
     }
 }
 

@@ -121,6 +121,11 @@ impl Gate {
         Gate { threshold, state: State::Clear { bad: 0 } }
     }
 
+    /// Takes the threshold of another gate, and stays raised or clear.
+    pub(crate) fn adopt(&mut self, other: Gate) {
+        self.threshold = other.threshold;
+    }
+
     /// Takes a reading and returns whether the gate is raised.
     pub fn observe(&mut self, value: f64, at: Instant) -> bool {
         if !value.is_nan() {
@@ -183,6 +188,12 @@ impl Grader {
     /// Grades by these two thresholds.
     pub const fn new(degraded: Threshold, failed: Threshold) -> Self {
         Grader { degraded: Gate::new(degraded), failed: Gate::new(failed) }
+    }
+
+    /// Takes the thresholds of another grader, and keeps its grade.
+    pub(crate) fn adopt(&mut self, other: Grader) {
+        self.degraded.adopt(other.degraded);
+        self.failed.adopt(other.failed);
     }
 
     /// Takes a reading and returns its grade.

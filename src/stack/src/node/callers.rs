@@ -94,23 +94,15 @@ impl Callers {
         }
     }
 
-    /// Takes another configuration for all decisions from now on. Limits and budgets that exist
-    /// keep their parameters.
-    pub(crate) fn replace_configuration(&mut self, new: &Arc<Configuration>) {
+    /// Takes another configuration, and gives it to the limits and budgets that exist.
+    pub(crate) fn reconfigure(&mut self, new: &Arc<Configuration>) {
         self.base = Arc::clone(new);
         self.routes.clear();
         self.rerouted = true;
         for group in &mut self.groups {
-            group.configuration = derive(new, &group.settings);
+            let old = std::mem::replace(&mut group.configuration, derive(new, &group.settings));
+            group.calls.reconfigure(&old, &group.configuration);
         }
-    }
-
-    /// Takes another configuration, and gives it to the limits and budgets that exist.
-    pub(crate) fn reconfigure(&mut self, new: &Arc<Configuration>) {
-        for group in &mut self.groups {
-            group.calls.reconfigure(&group.configuration, &derive(new, &group.settings));
-        }
-        self.replace_configuration(new);
     }
 
     /// Forgets the outcomes and latencies of calls to an agent. Ejections stay.

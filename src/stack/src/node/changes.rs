@@ -43,7 +43,7 @@ impl Node {
             RolloutMessage::Store { data, .. } => {
                 let is_here = |agent: &AgentId| self.assignments.node_of(*agent) == self.id;
                 let agents: Vec<_> = self.recovery.agents().filter(is_here).collect();
-                let order = changes.take_store(&data, &self.configuration, &agents, cx.now);
+                let order = changes.take_store(&data, &agents, cx.now);
                 let Some(is_other_version) = order else { return };
                 if !self.is_ingress() && !self.begins_anew() {
                     cx.persist(data, RECORD);
@@ -65,10 +65,7 @@ impl Node {
     /// Gives all components the node's version, in one step.
     fn apply_version(&mut self, cx: &mut Cx<'_>) {
         let Some(changes) = &self.changes else { return };
-        self.configuration = Arc::new(changes.apply(cx));
-        self.health_checks.reconfigure(self.configuration.monitoring());
-        self.calls.reconfigure(&self.configuration);
-        self.requests.reconfigure(&self.configuration, &self.directory);
+        self.reconfigure(&Arc::new(changes.apply(cx)));
     }
 
     pub(super) fn has_seen_rollout(&self) -> bool {

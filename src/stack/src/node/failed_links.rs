@@ -13,12 +13,11 @@ impl Node {
     /// Takes a heartbeat, before which `lost` others were lost.
     #[inline]
     pub(super) fn note_links(&mut self, host: NodeId, beat: &Beat, lost: u64, now: Instant) {
-        let period = self.configuration.health.heartbeat;
         let is_lossy = lost > 0
             && self.peers.failed_links.count_losses(
                 (host, self.watch.hosts_heard()),
                 lost,
-                period,
+                beat.period,
                 now,
             );
         if (is_lossy || beat.has_lossy_link) && self.avoids_failed_links() {
@@ -42,7 +41,7 @@ impl Node {
             && !self.peers.suspects(host)
             && !self.peers.is_absent(host)
             && !self.peers.failed_links.unresponsive.contains(&host)
-            && self.watch.is_overdue(host, self.configuration.health.heartbeat, cx.now)
+            && self.watch.is_overdue(host, cx.now)
         {
             self.peers.failed_links.unresponsive.push(host);
             self.report_unresponsive(host, true, cx);

@@ -1,15 +1,13 @@
 //! The start of a node: determines its incarnation, and asks its peers for moves before it starts
 //! its agents.
 
-use std::sync::Arc;
-
 use hms_machine::{Instant, Membership, NodeId, StateSource};
 
 use crate::configuration::Configuration;
 use crate::health::watch::facts_of;
 
 use super::message::StackMessage;
-use super::{Cx, Node, with_contract};
+use super::{Cx, Node};
 
 /// Distance between the incarnations of two boots. SWIM raises the incarnation between boots as
 /// well, at each refutation and each change of the node's status, without writing it to disk. The
@@ -62,19 +60,6 @@ impl Life {
 }
 
 impl Node {
-    /// Changes the configuration of a running node. Decisions follow the new one from now on. These
-    /// parts keep the old one until the node boots again: `swim`, `retry_budget`, `concurrency`,
-    /// `hedge`, `shedding`, `throttle`, `outlier`, the checks that are registered, `coordination`,
-    /// and `supervisor.leader_stable`.
-    pub fn reconfigure(&mut self, configuration: &Arc<Configuration>) {
-        self.configuration = with_contract(configuration);
-        self.health_checks.reconfigure(self.configuration.monitoring());
-        self.calls.replace_configuration(&self.configuration);
-        // This starts or stops the timers of a supervisor that was switched on or off.
-        self.with_situation(|_, _| ());
-        self.update_deadlines();
-    }
-
     /// The node has started.
     pub(super) fn on_boot(&mut self, cx: &mut Cx<'_>) {
         // Without a record of an earlier incarnation (first boot, or the disk was replaced), the

@@ -23,6 +23,7 @@
 //! | [`coordination`] | proposals to the voters, and what they have agreed on |
 //! | [`leases`] | the primary of a service, by a lock at the voters |
 //! | [`changes`] | changes of configuration, and the optimizer |
+//! | [`reconfiguration`] | gives another configuration to the running components |
 //! | [`membership`] | hosts that join and leave |
 //! | [`scaling`] | replicas that an autoscaler adds and removes |
 //! | [`callers`] | the configuration of each call, and which calls share their state |
@@ -51,6 +52,7 @@ mod membership;
 mod message;
 mod metrics;
 mod moves;
+mod reconfiguration;
 mod recovery;
 mod requests;
 mod scaling;

@@ -4,7 +4,8 @@ use hms_machine::Instant;
 use hms_machine::change::{ChangeId, Document, Edit, Objection, Push, Setting};
 use hms_rollout::{EditError, History, Note, Range, Schema, Version};
 
-use super::impact::{Impact, Reload, reload};
+use super::impact::Impact;
+use crate::is_read_at_boot;
 
 /// The history as it would be after a push.
 pub(super) fn admit(
@@ -39,7 +40,7 @@ pub(super) fn admit(
         return Err((objection, error.to_string().replace('\n', "; ")));
     }
     let impact = Impact::between(&edited, newest, edited.newest().version);
-    match impact.new.keys().find(|name| reload(name) == Reload::Boot) {
+    match impact.new.keys().find(|name| is_read_at_boot(name)) {
         Some(name) => Err((
             Objection::Invalid,
             format!(

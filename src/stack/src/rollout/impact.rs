@@ -1,6 +1,6 @@
 //! Impact analysis: which components a change concerns, and what it takes to apply it.
 
-use hms_machine::change::Document;
+use hms_machine::change::{Document, RELEASE};
 use hms_machine::sorted::SortedSet;
 use hms_rollout::History;
 use hms_rollout::Version;
@@ -8,30 +8,8 @@ use hms_rollout::Version;
 use super::RolloutConfiguration;
 use super::fleet::Fleet;
 
-/// When a parameter takes effect, soonest first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Reload {
-    /// With the next decision.
-    Live,
-    /// When the agents are started again.
-    Restart,
-    /// When the host boots.
-    Boot,
-}
-
 fn component(name: &str) -> &str {
     name.split_once('.').map_or(name, |(component, _)| component)
-}
-
-/// When a parameter takes effect.
-pub(crate) fn reload(name: &str) -> Reload {
-    match component(name) {
-        "ladder" | "guard" | "placement" | "quarantine" | "origin" | "breaker" | "fallback"
-        | "retry" | "retry_budget" | "hedge" | "balancing" | "outlier" | "throttle"
-        | "rate_limit" | "bulkhead" | "concurrency" | "shedding" => Reload::Live,
-        "services" | "supervisor" if !name.starts_with("supervisor.leader") => Reload::Restart,
-        _ => Reload::Boot,
-    }
 }
 
 /// The parameters that differ between two versions.
@@ -53,8 +31,9 @@ impl Impact {
         Impact { old, new }
     }
 
+    /// Only a release needs new processes. All other parameters belong to the stack.
     pub(super) fn restarts(&self) -> bool {
-        self.new.keys().any(|name| reload(name) == Reload::Restart)
+        self.new.contains_key(RELEASE)
     }
 
     /// The differences, and the cost of rolling them out.

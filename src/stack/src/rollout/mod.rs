@@ -22,7 +22,6 @@ use hms_machine::Duration;
 pub(crate) use clients::OpenRequests;
 pub(crate) use controller::Controller;
 pub(crate) use fleet::Fleet;
-pub(crate) use impact::{Reload, reload};
 pub use message::{RolloutMessage, Status};
 pub(crate) use restarts::{RestartStep, Restarts};
 pub(crate) use store::{MARK, Store};

@@ -84,6 +84,12 @@ impl Groups {
         group.tree.exit(child, ExitReason::Abnormal, now, &mut group.actions);
     }
 
+    /// Gives other rules of restarts to a replica and its group.
+    pub(super) fn reconfigure(&mut self, replica: AgentId, new: &SupervisorConfiguration) {
+        let Some((group, child)) = self.find(replica) else { return };
+        group.tree.reconfigure(child, new);
+    }
+
     /// Lets the next restart of a replica count as its first.
     pub(super) fn forget_restarts(&mut self, replica: AgentId) {
         let Some((group, child)) = self.find(replica) else { return };

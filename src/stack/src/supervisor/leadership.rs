@@ -69,6 +69,13 @@ impl Leadership {
         Leadership { appointed: true, ..Leadership::new(id, Duration::ZERO, now) }
     }
 
+    /// Sets for how long a node waits before it acts. An appointed one never waits.
+    pub(crate) fn set_stable(&mut self, stable: Duration) {
+        if !self.appointed {
+            self.stable = stable;
+        }
+    }
+
     /// Whether the leader is appointed.
     pub fn is_appointed(&self) -> bool {
         self.appointed

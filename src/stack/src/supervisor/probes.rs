@@ -217,6 +217,17 @@ impl Probes {
         }
     }
 
+    /// Takes other periods and thresholds. Probes that have failed stay counted.
+    pub(crate) fn reconfigure(&mut self, new: ProbeConfiguration) {
+        let had_failed = self.have_failed();
+        self.configuration = new;
+
+        // Only the probe that reaches the threshold kills, so the count must not be beyond it.
+        if self.have_failed() && !had_failed {
+            self.liveness.failed = new.kill_threshold(self.starting_since.is_some()) - 1;
+        }
+    }
+
     /// Whether the replica may get calls.
     pub fn takes_calls(&self) -> bool {
         self.ready || (self.configuration.publish_not_ready && self.process != Process::SettingUp)

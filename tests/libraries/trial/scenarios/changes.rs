@@ -113,7 +113,7 @@ fn harm_at_the_edge_is_found_by_the_rehearsal_or_else_after_promotion() {
 fn what_cannot_be_applied_is_refused_with_the_reason() {
     for (keys, why) in [
         ("set.retry.atempts = 3", "did you mean"),
-        ("set.health.threshold = 9", "when a host boots"),
+        ("set.health.monitors = 9", "when a host boots"),
     ] {
         let outcome = pushed(keys, stack(true, true));
         assert!(

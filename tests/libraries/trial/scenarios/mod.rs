@@ -33,6 +33,7 @@ mod metrics;
 mod outages;
 mod overrides;
 mod prices;
+mod reconfiguration;
 mod restarts;
 mod restoration;
 mod retries;

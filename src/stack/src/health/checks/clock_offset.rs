@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 use hms_machine::{Cause, Instant};
 
 use super::reading::seconds_between;
-use super::{Check, CheckConfiguration, Reading, Status};
+use super::{Check, CheckConfiguration, Reading, Standard, Status};
 use crate::health::Gate;
 
 /// Differences of which the least is taken; NTP keeps 8, a shorter memory sees a jump sooner.
@@ -49,6 +49,10 @@ impl Check for ClockOffset {
         let offset = self.differences.iter().copied().fold(f64::INFINITY, f64::min);
         let off = self.gate.observe(offset.abs(), at);
         Some(if off { Status::Degraded { cause: Cause::Clock } } else { Status::Healthy })
+    }
+
+    fn reconfigure(&mut self, standard: &Standard) {
+        self.gate.adopt(ClockOffset::new(&standard.checks).gate);
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

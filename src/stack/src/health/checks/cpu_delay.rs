@@ -2,7 +2,7 @@
 
 use hms_machine::{Cause, Instant};
 
-use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Standard, Status};
 use crate::health::Gate;
 
 /// Degraded while self-tests take much longer than on an idle processor of full speed.
@@ -32,6 +32,10 @@ impl Check for CpuDelay {
 
     fn uses(&self, kind: ReadingKind) -> bool {
         kind == ReadingKind::Processor
+    }
+
+    fn reconfigure(&mut self, standard: &Standard) {
+        self.gate.adopt(CpuDelay::new(&standard.checks).gate);
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

@@ -9,7 +9,7 @@ use hms_machine::{Cause, Instant};
 
 use super::error_rate::outcomes;
 use super::error_window::ErrorWindow;
-use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Standard, Status};
 use crate::health::Gate;
 
 /// Failed while the last probe got a response and many requests fail.
@@ -68,6 +68,12 @@ impl Check for Differential {
 
     fn uses(&self, kind: ReadingKind) -> bool {
         matches!(kind, ReadingKind::Probe | ReadingKind::Work | ReadingKind::Outcomes)
+    }
+
+    fn reconfigure(&mut self, standard: &Standard) {
+        let new = Differential::new(&standard.checks);
+        self.window.adopt(&new.window);
+        self.gate.adopt(new.gate);
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

@@ -3,7 +3,7 @@
 use hms_machine::{Cause, Duration, Instant};
 
 use super::baseline::Baseline;
-use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Standard, Status};
 use crate::health::Gate;
 
 /// A usual time below this counts as this: a write into a cache of the device is not a measure.
@@ -75,6 +75,13 @@ impl Check for DiskLatency {
 
     fn uses(&self, kind: ReadingKind) -> bool {
         kind == ReadingKind::DiskOperation
+    }
+
+    fn reconfigure(&mut self, standard: &Standard) {
+        let new = DiskLatency::new(&standard.checks);
+        (self.bad, self.stall) = (new.bad, new.stall);
+        self.slow.adopt(new.slow);
+        self.stalled.adopt(new.stalled);
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

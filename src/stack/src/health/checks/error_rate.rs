@@ -3,7 +3,7 @@
 use hms_machine::{Cause, Instant};
 
 use super::error_window::ErrorWindow;
-use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Standard, Status};
 use crate::health::Grader;
 
 /// From this share of failing requests on, a subject has failed rather than degraded.
@@ -94,6 +94,13 @@ impl Check for ErrorRate {
 
     fn uses(&self, kind: ReadingKind) -> bool {
         matches!(kind, ReadingKind::Work | ReadingKind::Outcomes)
+    }
+
+    fn reconfigure(&mut self, standard: &Standard) {
+        let new = ErrorRate::new(&standard.checks);
+        self.error_ratio = new.error_ratio;
+        self.window.adopt(&new.window);
+        self.grader.adopt(new.grader);
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

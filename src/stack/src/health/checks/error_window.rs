@@ -46,6 +46,11 @@ impl ErrorWindow {
         }
     }
 
+    /// Takes the length and the volume of another window, and keeps its counts.
+    pub(super) fn adopt(&mut self, other: &ErrorWindow) {
+        (self.length, self.volume) = (other.length, other.volume);
+    }
+
     /// Whether the requests of the last [`PAST`] have all succeeded.
     pub(super) fn have_errors_stopped(&self) -> bool {
         self.failed.is_none_or(|failed| self.seen.saturating_since(failed) >= PAST)

@@ -7,7 +7,7 @@
 use hms_machine::{Cause, Duration, Instant};
 
 use super::baseline::Baseline;
-use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Standard, Status};
 use crate::health::{Gate, Threshold};
 
 /// A usual latency below this counts as this: what responds within 100 µs is not slow at three
@@ -103,6 +103,16 @@ impl Check for Latency {
 
     fn uses(&self, kind: ReadingKind) -> bool {
         matches!(kind, ReadingKind::Latency | ReadingKind::Work)
+    }
+
+    fn reconfigure(&mut self, standard: &Standard) {
+        let new = Latency::new(&standard.checks);
+        self.bad = new.bad;
+        self.absolute.adopt(new.absolute);
+        for side in [&mut self.real, &mut self.synthetic] {
+            side.threshold = new.real.threshold;
+            side.relative.adopt(new.real.relative);
+        }
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

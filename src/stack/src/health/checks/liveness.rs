@@ -3,7 +3,7 @@
 
 use hms_machine::{Cause, Instant};
 
-use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Standard, Status};
 use crate::health::Gate;
 
 /// Failed while probes in a row get no response.
@@ -39,6 +39,10 @@ impl Check for Liveness {
 
     fn uses(&self, kind: ReadingKind) -> bool {
         kind == ReadingKind::Probe
+    }
+
+    fn reconfigure(&mut self, standard: &Standard) {
+        self.gate.adopt(Liveness::new(&standard.checks).gate);
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

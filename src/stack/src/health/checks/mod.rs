@@ -79,6 +79,12 @@ pub trait Check: fmt::Debug + Send + Sync {
         false
     }
 
+    /// Takes other parameters, and keeps what it has seen. A check with parameters of its own does
+    /// nothing.
+    fn reconfigure(&mut self, standard: &Standard) {
+        let _ = standard;
+    }
+
     /// A copy with all that it has seen: a run can be forked.
     fn box_clone(&self) -> Box<dyn Check>;
 }

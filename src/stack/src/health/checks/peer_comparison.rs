@@ -17,7 +17,9 @@
 use hms_machine::statistics::median_of_sorted;
 use hms_machine::{Cause, Duration, Instant};
 
-use super::{Check, CheckConfiguration, Reading, ReadingKind, Status, Subject, SubjectKey};
+use super::{
+    Check, CheckConfiguration, Reading, ReadingKind, Standard, Status, Subject, SubjectKey,
+};
 use crate::collections::VecMap;
 use crate::health::Gate;
 
@@ -137,6 +139,12 @@ impl Check for PeerComparison {
 
     fn uses(&self, kind: ReadingKind) -> bool {
         kind == ReadingKind::Comparison
+    }
+
+    fn reconfigure(&mut self, standard: &Standard) {
+        let new = PeerComparison::new(&standard.checks);
+        self.peers_min = new.peers_min;
+        self.gate.adopt(new.gate);
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

@@ -2,7 +2,7 @@
 
 use hms_machine::{Cause, Instant};
 
-use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Standard, Status};
 use crate::health::Gate;
 
 /// Degraded while the queue is nearly full. A queue with a limit of 0 is ignored.
@@ -27,6 +27,10 @@ impl Check for QueueDepth {
 
     fn uses(&self, kind: ReadingKind) -> bool {
         kind == ReadingKind::Queue
+    }
+
+    fn reconfigure(&mut self, standard: &Standard) {
+        self.gate.adopt(QueueDepth::new(&standard.checks).gate);
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

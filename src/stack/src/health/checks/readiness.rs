@@ -2,7 +2,7 @@
 
 use hms_machine::{Cause, Instant};
 
-use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Standard, Status};
 use crate::health::Gate;
 
 /// Failed while the subject reports that it is not ready.
@@ -27,6 +27,10 @@ impl Check for Readiness {
 
     fn uses(&self, kind: ReadingKind) -> bool {
         kind == ReadingKind::Ready
+    }
+
+    fn reconfigure(&mut self, standard: &Standard) {
+        self.gate.adopt(Readiness::new(&standard.checks).gate);
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

@@ -10,7 +10,7 @@ use std::collections::BinaryHeap;
 
 use hms_machine::{Cause, Draw, Duration, Instant, Level};
 
-use super::{Check, Reading, ReadingKind, Status, Subject, SubjectKey};
+use super::{Check, Reading, ReadingKind, Standard, Status, Subject, SubjectKey};
 use crate::collections::VecMap;
 
 /// A policy that looks at readings of many subjects through checks.
@@ -154,6 +154,16 @@ impl Checks {
     pub fn remove(&mut self, subject: Subject) {
         if self.entries.remove(&subject.key()).is_some() {
             self.agenda.retain(|Reverse(appointment)| appointment.subject != subject);
+        }
+    }
+
+    /// Gives other parameters to all checks. Their periods change after the next reading.
+    pub(crate) fn reconfigure(&mut self, standard: &Standard) {
+        for entry in self.entries.values_mut().flatten() {
+            entry.check.reconfigure(standard);
+            if let Schedule::Pull { what, every, jitter, .. } = &mut entry.schedule {
+                (*every, *jitter) = (standard.period(*what), standard.checks.jitter);
+            }
         }
     }
 

@@ -5,7 +5,7 @@
 
 use hms_machine::{Cause, Instant};
 
-use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Standard, Status};
 use crate::health::{Gate, Grade, Grader, PredictionConfiguration, Predictor, Threshold};
 
 /// A resource that is used up to this share has failed its users: the next large request is refused
@@ -104,6 +104,12 @@ impl Check for ResourceTrend {
 
     fn uses(&self, kind: ReadingKind) -> bool {
         kind == self.resource.reading()
+    }
+
+    fn reconfigure(&mut self, standard: &Standard) {
+        let new = ResourceTrend::new(self.resource, &standard.checks, &standard.prediction);
+        self.share.adopt(new.share);
+        self.left.adopt(new.left);
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

@@ -1,7 +1,7 @@
 //! The checks that every agent, peer and node gets. Of several equally bad results the one
 //! registered first counts.
 
-use hms_machine::{Draw, Instant};
+use hms_machine::{Draw, Duration, Instant};
 
 use super::{
     Check, CheckConfiguration, Checks, ClockOffset, CpuDelay, Differential, DiskLatency, ErrorRate,
@@ -76,6 +76,11 @@ impl Standard {
         checks.register(Registration { name: "clock offset", subject, schedule, check });
     }
 
+    /// The time between two readings of a kind.
+    pub(super) fn period(&self, what: ReadingKind) -> Duration {
+        if what == ReadingKind::Work { self.checks.work_probe_every } else { self.checks.every }
+    }
+
     fn roster<'a>(
         &'a self,
         checks: &'a mut Checks,
@@ -99,8 +104,7 @@ impl Roster<'_> {
     /// First asked for at a random moment of the first period, so that the checks of a node that
     /// boots are spread.
     fn pull(&mut self, name: &'static str, what: ReadingKind, check: Box<dyn Check>) {
-        let CheckConfiguration { every, work_probe_every, jitter, .. } = self.standard.checks;
-        let every = if what == ReadingKind::Work { work_probe_every } else { every };
+        let (every, jitter) = (self.standard.period(what), self.standard.checks.jitter);
         let first = self.now + every.mul_f64(self.draw.uniform());
         self.register(name, Schedule::Pull { what, every, jitter, first }, check);
     }

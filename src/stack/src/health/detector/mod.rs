@@ -23,6 +23,10 @@
 //! `MAX_LOCAL_PAUSE`). A peer gets it once per silence, so a crash is detected even by an observer
 //! that is always late.
 //!
+//! **Other periods.** A peer may announce another period than the observer has, as it does while a
+//! change spreads. It is then allowed the same lateness beyond its own period, and its intervals are
+//! learned anew.
+//!
 //! **Cost.** A node sends `monitors` heartbeats (and one per ingress node) each period and receives
 //! as many: at the defaults 160 messages per node and second from 17 nodes on, flat in the number
 //! of nodes; an ingress node receives `nodes / heartbeat`, which is not flat. All-to-all watching
@@ -44,6 +48,8 @@ use crate::health::HealthConfiguration;
 /// Beliefs about a fixed list of peers.
 #[derive(Clone, Debug)]
 pub struct Detector {
+    configuration: HealthConfiguration,
+    /// For peers with the configured period.
     rule: Rule,
     guard: Option<Guard>,
     peers: Vec<Peer>,
@@ -87,6 +93,17 @@ struct Peer {
     /// measures.
     origin: (Instant, u64),
     window: Window,
+    /// The period that it has announced last.
+    period: Duration,
+    /// Whether another rule has filled the window.
+    is_outdated: bool,
+}
+
+impl Guard {
+    fn new(configuration: &HealthConfiguration) -> Option<Self> {
+        let grace = configuration.heartbeat.saturating_mul(u64::from(configuration.pause_grace));
+        configuration.pause_guard.then_some(Guard { lateness: configuration.pause_lateness, grace })
+    }
 }
 
 impl Peer {
@@ -115,10 +132,6 @@ impl Detector {
     /// stands for their intervals.
     pub fn new(configuration: &HealthConfiguration, peers: usize, now: Instant) -> Self {
         let rule = Rule::new(configuration);
-        let grace = configuration.heartbeat.saturating_mul(u64::from(configuration.pause_grace));
-        let guard = configuration
-            .pause_guard
-            .then_some(Guard { lateness: configuration.pause_lateness, grace });
         let mut peer = Peer {
             newest: None,
             last_heartbeat: now,
@@ -127,15 +140,63 @@ impl Detector {
             excused: false,
             origin: (now, 0),
             window: Window::new(rule.window()),
+            period: configuration.heartbeat,
+            is_outdated: false,
         };
         peer.suspect_at = rule.first_deadline(now);
         Detector {
+            configuration: *configuration,
             rule,
-            guard,
+            guard: Guard::new(configuration),
             look_at: if peers > 0 { peer.suspect_at } else { Instant::MAX },
             peers: vec![peer; peers],
             script_states: Vec::new(),
         }
+    }
+
+    /// Takes other parameters. They apply to each peer from its next heartbeat on.
+    pub(crate) fn reconfigure(&mut self, new: &HealthConfiguration) {
+        let old = std::mem::replace(&mut self.configuration, *new);
+        if old == *new {
+            return;
+        }
+        self.rule = Rule::new(new);
+        self.guard = Guard::new(new);
+
+        let learns_anew = (old.detector, old.window) != (new.detector, new.window);
+        for peer in &mut self.peers {
+            // A node that boots takes its stored version before it has heard anyone.
+            if peer.newest.is_none() {
+                peer.suspect_at =
+                    peer.suspect_at.max(self.rule.first_deadline(peer.last_heartbeat));
+            }
+            peer.is_outdated |= learns_anew;
+        }
+    }
+
+    /// Takes the period that a heartbeat announces, before the heartbeat itself.
+    #[inline]
+    pub(crate) fn note_period(&mut self, position: usize, heartbeat: Heartbeat, period: Duration) {
+        let peer = &mut self.peers[position];
+        if (peer.period != period || peer.is_outdated) && !peer.has_seen(heartbeat) {
+            peer.period = period;
+            peer.is_outdated = false;
+            peer.newest = None;
+            peer.window = Window::new(self.rule.window());
+        }
+    }
+
+    /// The period of the peer at `position`.
+    pub(crate) fn period(&self, position: usize) -> Duration {
+        self.peers[position].period
+    }
+
+    /// The rule for the peer at `position`, if it has another period than the configured one.
+    #[inline]
+    fn own_rule(&self, position: usize) -> Option<Rule> {
+        let period = self.period(position);
+        (period != self.configuration.heartbeat)
+            .then(|| Rule::for_period(&self.configuration, period))
     }
 
     /// A heartbeat of the peer at `position`. One that is not newer than the newest (a duplicate,
@@ -146,13 +207,16 @@ impl Detector {
         heartbeat: Heartbeat,
         now: Instant,
     ) -> Option<SuspicionChange> {
+        let own_rule = self.own_rule(position);
+        let rule = own_rule.as_ref().unwrap_or(&self.rule);
         let peer = &mut self.peers[position];
         if peer.has_seen(heartbeat) {
             return None;
         }
+
         let now = now.max(peer.last_heartbeat);
-        self.rule.learn(peer, heartbeat, now);
-        let suspect_at = self.rule.suspect_at(peer, heartbeat, now);
+        rule.learn(peer, heartbeat, now);
+        let suspect_at = rule.suspect_at(peer, heartbeat, now);
         self.accept(position, heartbeat, now, suspect_at)
     }
 
@@ -237,7 +301,9 @@ impl Detector {
     /// that is over, so that the peer is suspected at 1.
     pub fn phi(&self, position: usize, now: Instant) -> f64 {
         let peer = &self.peers[position];
-        self.rule.phi(peer, now.saturating_since(peer.last_heartbeat))
+        self.own_rule(position)
+            .unwrap_or(self.rule)
+            .phi(peer, now.saturating_since(peer.last_heartbeat))
     }
 
     /// When the peer at `position` is suspected if it stays silent. Pekko calls it *available*

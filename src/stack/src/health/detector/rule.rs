@@ -80,6 +80,20 @@ impl Rule {
         }
     }
 
+    /// The rule for a peer that sends at another period, and may be as late as any other.
+    #[cold]
+    pub(super) fn for_period(configuration: &HealthConfiguration, period: Duration) -> Self {
+        let shifted =
+            |time: Duration| time.saturating_sub(configuration.heartbeat).saturating_add(period);
+        Rule::new(&HealthConfiguration {
+            heartbeat: period,
+            first: period,
+            timeout: shifted(configuration.timeout),
+            interval_max: shifted(configuration.interval_max),
+            ..*configuration
+        })
+    }
+
     /// Measurements that are kept.
     pub(super) fn window(&self) -> usize {
         match *self {

@@ -1,6 +1,6 @@
 //! Lets a script decide how long a peer may be silent.
 
-use hms_machine::{Context, Duration, NodeId, Purpose};
+use hms_machine::{Context, NodeId, Purpose};
 use hms_script::{Script, State};
 
 use super::{Detector, Heartbeat, SuspicionChange};
@@ -16,10 +16,11 @@ impl Detector {
         position: usize,
         host: NodeId,
         heartbeat: Heartbeat,
-        period: Duration,
         cx: &mut Context<'_, M>,
     ) -> Option<SuspicionChange> {
         self.script_states.resize_with(self.peers.len(), State::default);
+        let period = self.period(position);
+        let rule = self.own_rule(position).unwrap_or(self.rule);
         let peer = &mut self.peers[position];
         if peer.has_seen(heartbeat) {
             return None;
@@ -35,7 +36,7 @@ impl Detector {
             late: !peer.is_in_time(now),
         };
         // A fork may go on without the script.
-        self.rule.learn(peer, heartbeat, now);
+        rule.learn(peer, heartbeat, now);
         let silence =
             script.suspect_after(&seen, &mut self.script_states[position], cx.draw(SCRIPT));
         let silence = silence.inspect_err(|mistake| cx.abort(mistake)).ok()?;

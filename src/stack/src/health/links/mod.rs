@@ -228,6 +228,12 @@ impl Links {
         }
     }
 
+    /// Takes other parameters, and keeps the evidence.
+    pub(crate) fn reconfigure(&mut self, configuration: &LinkConfiguration) {
+        let new = Links::new(configuration, &[]);
+        (self.loss, self.late, self.least) = (new.loss, new.late, new.least);
+    }
+
     /// This node itself was stopped: the heartbeats that arrive now waited in its inbox, and their
     /// age means nothing.
     pub fn stopped(&mut self, now: Instant) {

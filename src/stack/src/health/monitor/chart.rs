@@ -5,7 +5,7 @@ use hms_machine::{Cause, Duration, Instant};
 
 use super::Monitoring;
 use crate::collections::VecMap;
-use crate::health::anomaly::AnomalyDetector;
+use crate::health::anomaly::{AnomalyConfiguration, AnomalyDetector};
 use crate::health::checks::{Reading, ReadingKind, Subject, SubjectKey};
 use crate::health::sequential_test::{Event, SequentialTest, Weights};
 use crate::health::{PredictionConfiguration, Predictor};
@@ -69,20 +69,23 @@ pub(crate) struct Anomaly {
     pub(crate) unusual: bool,
 }
 
+fn error_weights(anomaly: &AnomalyConfiguration) -> Weights {
+    Weights::new(anomaly.error_usual, anomaly.error_bad, anomaly.error_confidence, Duration::ZERO)
+}
+
 impl Chart {
     pub(crate) fn new(configuration: &Monitoring) -> Self {
         let Monitoring { history, anomaly, .. } = configuration;
-        let weights = Weights::new(
-            anomaly.error_usual,
-            anomaly.error_bad,
-            anomaly.error_confidence,
-            Duration::ZERO,
-        );
         Chart {
-            error_weights: anomaly.enabled.then_some(weights),
+            error_weights: anomaly.enabled.then(|| error_weights(anomaly)),
             history: history.enabled.then(|| History::new(history.retention())),
             ..Chart::default()
         }
+    }
+
+    /// Takes other parameters for the test of errors, if that is on.
+    pub(crate) fn reconfigure(&mut self, anomaly: &AnomalyConfiguration) {
+        self.error_weights = self.error_weights.map(|_| error_weights(anomaly));
     }
 
     /// Takes a reading of this node, of an agent on it, or of one that is called from here.

@@ -55,6 +55,10 @@ pub(crate) struct ClockChange {
 }
 
 impl Clocks {
+    pub(crate) fn reconfigure(&mut self, standard: &Standard) {
+        self.checks.reconfigure(standard);
+    }
+
     /// Takes a message that was sent at `sent` by its sender's wall clock; `wall` and `now` are
     /// this node's clocks.
     pub(crate) fn handle_timestamp(

@@ -104,9 +104,12 @@ impl HealthChecks {
         }
     }
 
-    /// Checks that are registered keep their thresholds.
+    /// Takes other parameters. Faults that are reported end by the new thresholds.
     pub(crate) fn reconfigure(&mut self, configuration: Monitoring) {
         self.configuration = configuration;
+        self.checks.reconfigure(&configuration.standard);
+        self.clocks.reconfigure(&configuration.standard);
+        self.chart.reconfigure(&configuration.anomaly);
     }
 
     pub(crate) fn redeploy(&mut self, directory: &Arc<Directory>) {

@@ -152,6 +152,11 @@ impl Swim {
         swim
     }
 
+    /// Takes other parameters. Probes and suspicions that are under way keep their times.
+    pub(crate) fn reconfigure(&mut self, configuration: &SwimConfiguration) {
+        self.configuration = *configuration;
+    }
+
     /// The belief about a member. The member itself and observers count as alive.
     pub fn standing(&self, node: NodeId) -> Standing {
         if node == self.group.id {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use hms_machine::{AgentId, Instant};
+use hms_machine::{AgentId, Duration, Instant};
 
 use crate::beliefs::failed_links::Reach;
 use crate::beliefs::host_load::HostLoad;
@@ -23,6 +23,8 @@ pub struct Beat {
     pub incarnation: u64,
     /// Number of the heartbeat within this incarnation.
     pub sequence: u64,
+    /// The time until its next heartbeat. Hosts differ in it while a change spreads.
+    pub period: Duration,
     /// Reading of the sender's wall clock.
     pub sent: Instant,
     /// The sender's agents that take calls.
@@ -48,8 +50,8 @@ pub struct Beat {
 }
 
 impl Beat {
-    /// Kind, incarnation, sequence, clock, digest, flags, count; four bytes for each agent, with two
-    /// bits for its reach and one each for shedding and hanging.
+    /// Kind, incarnation, sequence with period, clock, digest, flags, count; four bytes for each agent,
+    /// with two bits for its reach and one each for shedding and hanging.
     #[inline]
     pub(crate) fn bytes(&self) -> u64 {
         1 + 8 + 8 + 8 + 4 + 1 + 2 + 4 * (self.ready.len() + self.hung.len()) as u64

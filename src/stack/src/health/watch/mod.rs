@@ -8,7 +8,7 @@ mod ring;
 mod ring_watch;
 mod succession;
 
-use hms_machine::{AgentId, Cause, Context, Directory, Duration, Instant, NodeId};
+use hms_machine::{AgentId, Cause, Context, Directory, Instant, NodeId};
 
 use super::links::LinkConfiguration;
 use super::swim::{Facts, Group, SwimConfiguration};
@@ -72,6 +72,20 @@ impl Watch {
         }
     }
 
+    /// Takes other parameters, and keeps its mode.
+    pub(crate) fn reconfigure(
+        &mut self,
+        health: &HealthConfiguration,
+        links: &LinkConfiguration,
+        swim: &SwimConfiguration,
+    ) {
+        match self {
+            Watch::Off | Watch::Joining(_) => {}
+            Watch::Ring(watch) => watch.reconfigure(health, links),
+            Watch::Swim(_, gossip) => gossip.swim.reconfigure(swim),
+        }
+    }
+
     /// The incarnation is durable, or need not be: the node begins to send heartbeats or to take
     /// part in SWIM.
     pub(crate) fn begin(
@@ -112,8 +126,8 @@ impl Watch {
     }
 
     /// Whether two heartbeats of a host are overdue, and no pause of this node explains that.
-    pub(crate) fn is_overdue(&self, host: NodeId, period: Duration, now: Instant) -> bool {
-        matches!(self, Watch::Ring(watch) if watch.is_overdue(host, period, now))
+    pub(crate) fn is_overdue(&self, host: NodeId, now: Instant) -> bool {
+        matches!(self, Watch::Ring(watch) if watch.is_overdue(host, now))
     }
 
     /// Sends a message to the nodes that get the heartbeats of this one.

@@ -20,8 +20,6 @@ const PHASE: Purpose = Purpose::named("stack/heartbeat-phase");
 pub(crate) struct RingWatch {
     pub(super) ring: Ring,
     detector: Detector,
-    /// `health.heartbeat`.
-    period: Duration,
     /// When heartbeats are due; `None` until the incarnation is durable, and on ingress nodes.
     heartbeats: Option<Heartbeats>,
     /// Detects bad links from heartbeats; `None` if that is off.
@@ -49,12 +47,24 @@ impl RingWatch {
         RingWatch {
             ring,
             detector: Detector::new(health, ring.watched() as usize, now),
-            period: health.heartbeat,
             heartbeats: None,
             links: links.enabled.then(|| Box::new(Links::new(links, &zones))),
             lateness: health.pause_lateness,
             succession: None,
             one_way: OneWay::default(),
+        }
+    }
+
+    /// Takes other parameters. Another period begins with the next heartbeat, which announces it.
+    pub(super) fn reconfigure(
+        &mut self,
+        health: &HealthConfiguration,
+        new_links: &LinkConfiguration,
+    ) {
+        self.detector.reconfigure(health);
+        self.lateness = health.pause_lateness;
+        if let Some(links) = &mut self.links {
+            links.reconfigure(new_links);
         }
     }
 
@@ -94,12 +104,13 @@ impl RingWatch {
         }
     }
 
-    pub(super) fn is_overdue(&self, host: NodeId, period: Duration, now: Instant) -> bool {
+    pub(super) fn is_overdue(&self, host: NodeId, now: Instant) -> bool {
         let RingWatch { ring, detector, links: Some(links), .. } = self else { return false };
+        let Some(position) = ring.position(host) else { return false };
+        let period = detector.period(position);
         let was_paused = links.was_stopped(now)
             || self.deadline().is_some_and(|due| now.saturating_since(due) > period / 2);
-        let silence = ring.position(host).and_then(|position| detector.silence(position, now));
-        !was_paused && silence >= Some(period * 2 + period / 8)
+        !was_paused && detector.silence(position, now) >= Some(period * 2 + period / 8)
     }
 
     /// Takes a heartbeat. `None` if its sender is not monitored.
@@ -111,13 +122,14 @@ impl RingWatch {
         cx: &mut Context<'_, impl From<WatchMessage>>,
     ) -> Option<Vec<News>> {
         let was_paused = self.delay(cx.now) > self.lateness;
-        let RingWatch { ring, detector, heartbeats, links, one_way, period, .. } = self;
+        let RingWatch { ring, detector, heartbeats, links, one_way, .. } = self;
         let position = ring.position(from)?;
         let age = cx.wall.saturating_since(beat.sent);
         let heartbeat = Heartbeat { incarnation: beat.incarnation, sequence: beat.sequence, age };
+        detector.note_period(position, heartbeat, beat.period);
         let change = match script {
             None => detector.handle_heartbeat(position, heartbeat, cx.now),
-            Some(script) => detector.ask_script(script, position, from, heartbeat, *period, cx),
+            Some(script) => detector.ask_script(script, position, from, heartbeat, cx),
         };
         let mut news = match change {
             Some(SuspicionChange::Trusted(_)) => vec![News::Trusted(from)],
@@ -180,7 +192,15 @@ impl RingWatch {
             && let Some(sequence) = heartbeats.due(cx.now)
         {
             let follows_pause = delay >= heartbeats.period();
-            self.send(Beat { sequence, sent: cx.wall, follows_pause, ..status() }, peers, cx);
+            let period = health.heartbeat;
+            if heartbeats.period() != period {
+                heartbeats.continue_every(period, cx.now);
+            }
+            self.send(
+                Beat { sequence, period, sent: cx.wall, follows_pause, ..status() },
+                peers,
+                cx,
+            );
             let suspects = |position| self.detector.suspects(position);
             if self.succession.is_some() || Succession::is_needed(self.ring, suspects) {
                 let round =

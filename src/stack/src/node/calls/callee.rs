@@ -165,6 +165,9 @@ impl Callee {
         }
         self.limits.bulkhead.resize(&Bulkhead::at_caller(&new.bulkhead));
         self.pool.outliers.reconfigure(new.outlier);
+        self.pool.active.reconfigure(new.active_check);
+        self.pool.passive.reconfigure(new.passive_check);
+        self.pool.connections.reconfigure(new.connections);
     }
 
     /// The replicas for an attempt that are not behind an open breaker.

@@ -134,6 +134,11 @@ impl Controller {
         Some(controller)
     }
 
+    /// Sets how many hosts may restart their agents at a time.
+    pub(crate) fn set_abreast(&mut self, hosts: u32) {
+        self.configuration.abreast = hosts;
+    }
+
     /// Whether a push would be taken up.
     pub(crate) fn is_idle(&self) -> bool {
         matches!(self.phase, Phase::Idle) && self.notices.is_empty()

@@ -146,6 +146,11 @@ impl Cluster {
         }
     }
 
+    /// See [`Leadership::set_stable`].
+    pub(crate) fn set_leader_stable(&mut self, stable: Duration) {
+        self.leadership.set_stable(stable);
+    }
+
     /// The leader, as far as this node knows.
     pub(crate) fn leader(&self, now: Instant) -> Option<NodeId> {
         self.leadership.followed(now).or(self.leadership.leader())

@@ -221,6 +221,16 @@ impl Lifecycle {
         )
     }
 
+    /// The liveness probes have another period, or were switched on or off. They begin anew and at
+    /// once, since a probe that has just been sent would count as missed.
+    pub(super) fn reschedule_probes(&mut self, supervisor: &SupervisorConfiguration) {
+        if let State::Running { liveness, .. } | State::Verifying { liveness, .. } = &mut self.state
+        {
+            let probe_at = if supervisor.verify { Instant::ZERO } else { Instant::MAX };
+            *liveness = Liveness { probe_at, missed: 0 };
+        }
+    }
+
     /// Until when a process is kept that hangs during its start: the first `until` since it fell
     /// silent. `None` if it responds.
     pub(super) fn keep_hung_start(&mut self, until: Instant) -> Option<Instant> {

@@ -128,6 +128,23 @@ impl Recovery {
         }
     }
 
+    /// The situation has another configuration than `old`. Most parameters are read for each
+    /// decision; this passes on those that timers and trees hold.
+    pub(crate) fn reconfigure(&mut self, old: Supervision<'_>, situation: &Situation<'_>) {
+        for (&id, replica) in self.replicas.iter_mut() {
+            let (service, _) = situation.service_of(id);
+            let (old, new) =
+                (old.supervisor_of(service), situation.configuration.supervisor_of(service));
+            self.shared.groups.reconfigure(id, &new);
+            if (old.verify, old.probe_every) != (new.verify, new.probe_every) {
+                replica.lifecycle.reschedule_probes(&new);
+            }
+            if let Some(probes) = &mut replica.probes {
+                probes.reconfigure(situation.configuration.probes_of(service));
+            }
+        }
+    }
+
     /// The replicas that this node supervises.
     pub(crate) fn agents(&self) -> impl Iterator<Item = AgentId> + '_ {
         self.replicas.keys().copied()

@@ -14,6 +14,7 @@ use super::{
     Strategy, Supervisor, Task,
 };
 use super::{Then, Tree};
+use crate::supervisor::SupervisorConfiguration;
 
 /// One input being dealt with.
 struct Turn<'a> {
@@ -111,6 +112,21 @@ impl Tree {
                 }
             }
         });
+    }
+
+    /// Gives other rules to a worker and its supervisor. Waits that have begun keep their length, and
+    /// restarts stay counted.
+    pub(crate) fn reconfigure(&mut self, worker: ChildId, new: &SupervisorConfiguration) {
+        let member = &mut self.members[worker.0 as usize];
+        member.restart = new.restart;
+        member.shutdown = Shutdown::Within(new.shutdown);
+
+        let Some(parent) = member.parent else { return };
+        let supervisor = self.supervisor(parent);
+        supervisor.strategy = new.strategy;
+        supervisor.intensity = new.intensity;
+        supervisor.period = new.period;
+        supervisor.rule = new.backoff_rule();
     }
 
     /// Resets the backoff of a child, and the count of restarts of its supervisor.

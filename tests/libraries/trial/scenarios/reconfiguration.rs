@@ -1,0 +1,173 @@
+//! Settings of the detector, the checks and the supervisor change while the cluster runs.
+
+use hms_machine::change::ChangeStep;
+use hms_machine::{Instant, Record};
+use hms_stack::document::parameters;
+use hms_stack::{Configuration, is_read_at_boot};
+use hms_trial::{Outcome, TraceKind, parse_stack};
+
+use super::{committed, run};
+
+/// Short waves, so that versions are mixed for some seconds.
+const QUICK: &str =
+    "rollout = { enabled = true, rehearsal = false, pause = '1s', watch = '1s', harm = 0.9 }\n";
+
+/// A run of 30 s on three hosts, with these faults.
+fn with_faults(faults: &str, stack: &str) -> Outcome {
+    let scenario = format!(
+        "version = 1
+        run = {{ duration = '30s', warmup = '2s' }}
+        cluster = {{ nodes = 3, host = {{ boot = '1s' }} }}
+        service = [{{ name = 'api', replicas = 3, startup = '500ms' }}]
+        load = [{{ service = 'api', arrivals = '100/s', timeout = '200ms', retries = 0 }}]
+        fault = [{faults}]"
+    );
+    run(&scenario, parse_stack(&format!("{QUICK}{stack}")).unwrap(), 1)
+}
+
+fn push(values: &str) -> String {
+    format!("{{ kind = 'push', at = '3s', set = {{ {values} }} }}")
+}
+
+fn assert_finished(outcome: &Outcome) {
+    let change = &outcome.findings.changes.as_ref().unwrap().history[0];
+    assert!(change.step(ChangeStep::Finished).is_some(), "{change:#?}");
+}
+
+/// The seconds at which the stack has made such records.
+fn times(outcome: &Outcome, is_wanted: fn(&Record) -> bool) -> Vec<f64> {
+    let rows = outcome.recorder.trace.iter();
+    rows.filter(|row| matches!(&row.kind, TraceKind::Stack { record, .. } if is_wanted(record)))
+        .map(|row| row.at.as_secs_f64())
+        .collect()
+}
+
+/// Nobody has noticed the push: no alarm, no start after the first ones, and no failed request.
+fn assert_unnoticed(outcome: &Outcome, values: &str) {
+    assert_finished(outcome);
+    let is_noticed = |kind: &TraceKind| match kind {
+        TraceKind::Stack { record, .. } => matches!(
+            record,
+            Record::Suspected(_)
+                | Record::AgentFailed { .. }
+                | Record::AgentDegraded { .. }
+                | Record::NodeDegraded { .. }
+                | Record::LeadershipLost
+        ),
+        kind => matches!(kind, TraceKind::AgentStarting { .. }),
+    };
+    let pushed = outcome.findings.changes.as_ref().unwrap().history[0].at;
+    let mut later = outcome.recorder.trace.iter().filter(|row| row.at >= pushed);
+    assert_eq!(later.find(|row| is_noticed(&row.kind)), None, "{values}");
+    assert_eq!(outcome.objective("client_loss"), Some(0.0), "{values}");
+}
+
+#[test]
+fn the_full_stack_takes_what_a_search_recommends_though_each_service_has_one_replica() {
+    let values = "supervisor.probe_failures = 5, placement.patience = '200ms'";
+    let scenario = format!(
+        "version = 1
+        run = {{ duration = '30s', warmup = '5s' }}
+        cluster = {{ zones = 3, nodes = 4 }}
+        service = [
+            {{ name = 'shop', startup = '2s', call = [{{ service = 'stock' }}] }},
+            {{ name = 'stock', startup = '2s' }},
+        ]
+        load = [{{ service = 'shop', arrivals = '10/s', timeout = '250ms', retries = 2 }}]
+        fault = [{{ kind = 'push', at = '7s', set = {{ {values} }} }}]"
+    );
+    assert_unnoticed(&run(&scenario, committed::committed("full"), 1), values);
+}
+
+#[test]
+fn no_setting_of_a_default_search_waits_for_a_boot() {
+    let mut all_on = Configuration::default();
+    for (tunable, _) in parameters(&all_on).iter().filter(|(one, _)| one.name.ends_with(".enabled"))
+    {
+        all_on = all_on.with_settings(&[(tunable.name, hms_stack::Value::Switch(true))].into());
+    }
+    let variants =
+        ["", "health.mode = 'swim'", "health.detector = 'chen'", "health.detector = 'timeout'"];
+    for stack in variants.map(|text| parse_stack(text).unwrap()).into_iter().chain([all_on]) {
+        for setting in hms_settings::settings_of(&stack) {
+            assert!(!is_read_at_boot(setting.name), "{}", setting.name);
+        }
+    }
+}
+
+#[test]
+fn hosts_with_different_heartbeats_raise_no_alarm() {
+    for detector in ["timeout", "phi_normal", "phi_exponential", "chen", "chen_s"] {
+        let stack = format!("health.detector = '{detector}'");
+        for values in [
+            "health.heartbeat = '1s', health.first = '1s', health.timeout = '2s'",
+            "health.heartbeat = '20ms', health.timeout = '60ms', health.pause = '20ms', \
+             health.min_std = '2ms', health.first = '20ms', health.chen_alpha = '40ms', \
+             health.chen_delta = '40ms'",
+        ] {
+            let outcome = with_faults(&push(values), &stack);
+            assert_unnoticed(&outcome, &format!("{detector}: {values}"));
+        }
+    }
+}
+
+#[test]
+fn other_periods_of_probes_checks_and_voters_raise_no_alarm() {
+    for (values, stack) in [
+        ("supervisor.probe_every = '50ms', supervisor.probe_failures = 1", ""),
+        ("checks.every = '1s', checks.work_probe_every = '50ms', checks.bad_in_a_row = 2", ""),
+        ("coordination.election_min = '150ms', coordination.heartbeat = '25ms'", ""),
+        ("health.detector = 'chen', links.confidence = 5", ""),
+        ("swim.probe_every = '500ms'", "health.mode = 'swim'"),
+    ] {
+        assert_unnoticed(&with_faults(&push(values), stack), values);
+    }
+}
+
+#[test]
+fn a_pushed_setting_acts_on_a_later_fault_as_an_installed_one_does() {
+    let crash = "{ kind = 'crash', at = '20s', target.node = 2 }";
+    let hang = "{ kind = 'hang', at = '20s', target.service = 'api' }";
+    let exit = "{ kind = 'agent_crash', at = '20s', target.service = 'api' }";
+    let errors = "{ kind = 'gray', at = '20s', errors = 0.5, target.service = 'api' }";
+    let suspected: fn(&Record) -> bool = |record| matches!(record, Record::Suspected(_));
+    let failed: fn(&Record) -> bool = |record| matches!(record, Record::AgentFailed { .. });
+    let verified: fn(&Record) -> bool = |record| matches!(record, Record::RecoveryVerified { .. });
+    let degraded: fn(&Record) -> bool = |record| matches!(record, Record::AgentDegraded { .. });
+
+    for (value, common, fault, reaction) in [
+        ("health.pause = '3s'", "", crash, suspected),
+        ("health.heartbeat = '450ms'", "health.detector = 'phi_exponential'", crash, suspected),
+        ("swim.suspicion_floor = '3s'", "health.mode = 'swim'", crash, suspected),
+        ("supervisor.probe_every = '1s'", "checks.enabled = false", hang, failed),
+        ("supervisor.backoff = '3s'", "", exit, verified),
+        ("checks.error_ratio = 1.0", "anomaly.enabled = false", errors, degraded),
+    ] {
+        let reacts_at =
+            |outcome: &Outcome| times(outcome, reaction).first().copied().unwrap_or(30.0);
+        let unchanged = reacts_at(&with_faults(fault, common));
+        let installed = reacts_at(&with_faults(fault, &format!("{common}\n{value}")));
+        let pushed = with_faults(&format!("{}, {fault}", push(value)), common);
+
+        assert_finished(&pushed);
+        let pushed = reacts_at(&pushed);
+        let effect = installed - unchanged;
+        assert!(
+            effect > 1.0 && (pushed - installed).abs() < effect / 3.0,
+            "{value}: {unchanged} s unchanged, {installed} s installed, {pushed} s pushed"
+        );
+    }
+}
+
+#[test]
+fn a_host_that_boots_after_a_change_expects_the_slower_heartbeats() {
+    let values = "health.heartbeat = '2s', health.first = '2s', health.timeout = '4s'";
+    let crash = "{ kind = 'crash', at = '20s', for = '1s', target.node = 2 }";
+    let outcome = with_faults(&format!("{}, {crash}", push(values)), "health.detector = 'timeout'");
+
+    assert_finished(&outcome);
+    let booted = Instant::from_nanos(21_000_000_000);
+    let mut later = outcome.recorder.trace.iter().filter(|row| row.at > booted);
+    let is_by_it = |kind: &TraceKind| matches!(kind, TraceKind::Stack { node, record: Record::Suspected(_), .. } if node.0 == 2);
+    assert_eq!(later.find(|row| is_by_it(&row.kind)), None);
+}
