@@ -69,6 +69,11 @@ impl RunBar {
         !interrupt::is_requested()
     }
 
+    /// Prints a line above the bar.
+    pub(crate) fn message(&self, text: &str) {
+        self.bar.suspend(|| output::message(text));
+    }
+
     /// Shows how far the run is.
     pub(crate) fn show(&self, progress: Progress) {
         if self.shown.get().is_some_and(|shown| shown.elapsed() < REFRESH) {

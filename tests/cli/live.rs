@@ -2,6 +2,7 @@
 #![cfg(target_os = "linux")]
 
 use std::fs;
+use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -207,6 +208,32 @@ fn all_processes_end_with_the_command_even_stopped_ones() {
     }
 }
 
+const PAGER: &str = r#"stack.alerts.route=[{ receiver = "pager", subject = "host" }]"#;
+const LOST_HOST: &str = r#"fault=[{ kind = "crash", at = "1s", target = { node = 2 } }]"#;
+
+#[test]
+fn an_alert_is_printed_while_the_run_goes_on() {
+    let bench = Bench::new();
+    let values = ["run.duration=2min", PAGER, LOST_HOST];
+    let mut child = command(&bench, "live three.toml", &values).spawn().unwrap();
+    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
+    assert!(lines.any(|line| line.ends_with("to pager: critical: host 2, node down")));
+
+    // A run that had ended would not report an interrupt.
+    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
+    assert_eq!(child.wait().unwrap().code(), Some(130));
+}
+
+#[test]
+fn a_live_run_stores_its_alerts() {
+    let bench = Bench::new();
+    let ended =
+        hms(&bench, "live three.toml --quiet --out out", &["run.duration=6s", PAGER, LOST_HOST]);
+    assert!(!ended.stderr.contains("pager"), "{}", ended.stderr);
+    let table = bench.hms(&["export", "out", "--table", "alerts"]);
+    assert!(table.ok().contains("pager,firing,critical,host,,,2,node down"), "{}", table.stdout);
+}
+
 /// `HMS_LIVE_RUNS=50` makes it the long check.
 #[test]
 fn random_faults_leave_nothing_behind() {
@@ -215,7 +242,8 @@ fn random_faults_leave_nothing_behind() {
     for seed in 1..=std::env::var("HMS_LIVE_RUNS").map_or(1, |runs| runs.parse().unwrap()) {
         let coordination = format!("stack.coordination.enabled={}", seed % 2 == 1);
         let values = ["run.duration=4s", "stack.checks.enabled=true", &coordination, &swarm];
-        let ended = hms(&Bench::new(), &format!("live three.toml --json --seed {seed}"), &values);
+        let ended =
+            hms(&Bench::new(), &format!("live three.toml --json --quiet --seed {seed}"), &values);
         assert!(
             ended.json()["incidents"].as_u64() > Some(0)
                 && !ended.stderr.contains("error")

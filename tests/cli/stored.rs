@@ -213,6 +213,9 @@ fn a_table_that_a_stored_run_is_too_old_for_is_rejected_with_the_way_to_it() {
     stored("run")
         .hms(&["export", "run", "--table", "reasons"])
         .fails(2, &["has no table reasons", "hms run run/scenario.toml"]);
+    stored("run")
+        .hms(&["query", "run", "--table", "alerts"])
+        .fails(2, &["has no alerts.parquet", "hms run run/scenario.toml"]);
 }
 
 #[test]

@@ -14,7 +14,7 @@ use hms_machine::{
 use super::agents::InstancePlace;
 use super::event::{DiskTag, InstanceId, Payload, Task};
 use super::requests::Admission;
-use super::{ConsensusRow, Kernel, TraceKind, World};
+use super::{AlertRow, ConsensusRow, Kernel, TraceKind, World};
 use crate::call::Decision;
 use crate::cluster::disk::{Operation, OperationKind};
 use crate::cluster::storage::RecordFile;
@@ -118,7 +118,8 @@ impl<M: Machine> World<M> {
         let (now, wall) = state.clock.read(kernel.now());
         let mut cx = Context::new(now, wall, node, &mut state.random, &mut self.effects)
             .reporting_to(&mut self.reported)
-            .notifying(&mut self.notices);
+            .notifying(&mut self.notices)
+            .alerting(&mut self.alerts);
         act(machine, &mut cx);
         if let Some(mistake) = cx.take_abort() {
             kernel.fail(crate::kernel::RunError::Aborted { mistake, now: kernel.now() });
@@ -144,7 +145,8 @@ impl<M: Machine> World<M> {
             Some(_) => self.count_input(node, cost, component, (spent, on_metrics), kernel),
             None => {}
         }
-        if self.effects.len() > 1 || !self.reported.is_empty() || !self.notices.is_empty() {
+        let has_news = self.reported.len() | self.notices.len() | self.alerts.len() != 0;
+        if self.effects.len() > 1 || has_news {
             return self.apply_outputs(node, reason, kernel);
         }
         // The effects of calls and requests need not go through the large function.
@@ -198,6 +200,13 @@ impl<M: Machine> World<M> {
         if !self.reported.is_empty() {
             let rows = self.reported.drain(..).map(|event| ConsensusRow { at, node, event });
             self.recorder.consensus.extend(rows);
+        }
+        if !self.alerts.is_empty() {
+            self.recorder.alerts.extend(self.alerts.drain(..).map(|alert| AlertRow {
+                at,
+                node,
+                alert,
+            }));
         }
         if !self.notices.is_empty() {
             for notice in std::mem::take(&mut self.notices) {

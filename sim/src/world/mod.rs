@@ -67,8 +67,8 @@ use std::sync::Arc;
 use hms_machine::change::Notice;
 use hms_machine::sorted::SortedSet;
 use hms_machine::{
-    AgentId, AgentPlace, Bytes, ConsensusEvent, Directory, Duration, Effect, Instant, Machine,
-    NodeId, NodePlace, Seed, ServiceId, ServicePlace, Streams,
+    AgentId, AgentPlace, Alert, Bytes, ConsensusEvent, Directory, Duration, Effect, Instant,
+    Machine, NodeId, NodePlace, Seed, ServiceId, ServicePlace, Streams,
 };
 use hms_scenario::model::{CallMode, Scenario, Service};
 use slotmap::SlotMap;
@@ -89,7 +89,7 @@ pub use operator::{NoticeRow, Planner};
 pub use pods::{Deletion, DeletionRow, UpdateRow};
 pub use reasons::{Blame, FailedRequests, Reasons, ServiceTally, Stage};
 pub use record::{
-    ConsensusRow, Detail, LATE_WINDOW, LoadRecord, Recorder, Requests, SeriesRow, Totals,
+    AlertRow, ConsensusRow, Detail, LATE_WINDOW, LoadRecord, Recorder, Requests, SeriesRow, Totals,
     TraceKind, TraceRow, latency_histogram, record_latency,
 };
 pub use request_log::{Flow, RequestLog, RequestRow};
@@ -160,6 +160,7 @@ pub struct World<M: Machine> {
     effects: Vec<Effect<M::Message>>,
     reported: Vec<ConsensusEvent>,
     notices: Vec<Notice>,
+    alerts: Vec<Alert>,
     operator: Operator,
     scalers: Vec<Scaler>,
     control_plane: pods::ControlPlane,
@@ -225,6 +226,7 @@ impl<M: Machine> World<M> {
             effects: Vec::new(),
             reported: Vec::new(),
             notices: Vec::new(),
+            alerts: Vec::new(),
             operator: Operator::default(),
             scalers: Scaler::all(&scenario, &placement),
             control_plane: pods::ControlPlane::default(),

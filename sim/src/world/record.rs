@@ -3,7 +3,7 @@
 
 use hdrhistogram::Histogram;
 use hms_machine::{
-    AgentId, Bytes, CallOutcome, Component, ConsensusEvent, Duration, Exit, Instant, NodeId,
+    AgentId, Alert, Bytes, CallOutcome, Component, ConsensusEvent, Duration, Exit, Instant, NodeId,
     Record, StateSource,
 };
 use hms_scenario::model::{Scenario, SloGoal};
@@ -283,6 +283,17 @@ impl LoadRecord {
 /// The last part of a run is so long, unless that is more than a quarter of the measured time.
 pub const LATE_WINDOW: Duration = Duration::from_secs(15);
 
+/// An alert that a node has sent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AlertRow {
+    /// True time.
+    pub at: Instant,
+    /// The sender.
+    pub node: NodeId,
+    /// What it sent.
+    pub alert: Alert,
+}
+
 /// Everything that is kept of a run.
 #[derive(Clone, Debug)]
 pub struct Recorder {
@@ -292,6 +303,8 @@ pub struct Recorder {
     pub consensus: Vec<ConsensusRow>,
     /// What nodes have told about the configuration, in order.
     pub notices: Vec<NoticeRow>,
+    /// The alerts that nodes have sent to their receivers, in order.
+    pub alerts: Vec<AlertRow>,
     /// Replicas that autoscalers have added and removed, in order.
     pub scalings: Vec<ScalingRow>,
     /// The releases that the control plane of a real system has made, in order.
@@ -416,6 +429,7 @@ impl Recorder {
             trace: Vec::new(),
             consensus: Vec::new(),
             notices: Vec::new(),
+            alerts: Vec::new(),
             scalings: Vec::new(),
             updates: Vec::new(),
             deletions: Vec::new(),

@@ -3,6 +3,8 @@
 
 use clap::ValueEnum;
 use hms_inputs::parameters::{COMMON, parameters};
+use hms_machine::Severity;
+use hms_stack::health::alerts::AlertRoute;
 use hms_stack::overrides::{SCENARIO_SETTINGS, Scope};
 use hms_stack::{Configuration, Scale, Tunable, Value as Setting};
 use hms_study::campaign;
@@ -84,6 +86,7 @@ fn tunables() -> Vec<Tunable> {
 /// JSON Schema of stack configurations.
 fn stack_schema() -> Value {
     let mut keys = properties(tunables());
+    keys["alerts"]["properties"]["route"] = json!({ "type": "array", "items": route_schema() });
     keys.insert("version".to_owned(), json!({ "type": "integer", "const": 1 }));
     let names = |help: &str| json!({ "type": ["string", "array"], "items": { "type": "string" }, "description": help });
     keys.insert(
@@ -107,6 +110,21 @@ fn stack_schema() -> Value {
         "type": "object",
         "additionalProperties": false,
         "properties": keys,
+    })
+}
+
+/// JSON Schema of an `[[alerts.route]]` table.
+fn route_schema() -> Value {
+    let severities = Severity::ALL.map(Severity::name);
+    json!({
+        "type": "object",
+        "additionalProperties": false,
+        "required": ["receiver"],
+        "properties": {
+            "receiver": { "type": "string", "description": "Who gets the alerts." },
+            "severity": { "enum": severities, "description": "Selects this severity and worse ones." },
+            "subject": { "enum": AlertRoute::SUBJECTS, "description": "Selects this kind of subject." },
+        },
     })
 }
 

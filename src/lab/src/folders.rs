@@ -69,6 +69,19 @@ pub enum TableError {
         /// The command that ends it.
         command: &'static str,
     },
+    /// A finished run lacks it.
+    #[error(
+        "{} has no {file}: an earlier release wrote it, or the file was removed. Run it again to \
+         have one: `hms run {}`",
+        folder.display(),
+        quoted(folder.join(hms_results::SCENARIO))
+    )]
+    NotInRun {
+        /// The folder.
+        folder: PathBuf,
+        /// The file of the table.
+        file: String,
+    },
 }
 
 impl FolderKind {
@@ -148,6 +161,8 @@ impl FolderKind {
             Ok(path)
         } else if self == FolderKind::Search && folder.join(RESULT_FILE).is_file() {
             Err(TableError::Earlier { folder: folder.to_owned(), file })
+        } else if self == FolderKind::Run && folder.join(hms_results::MANIFEST).is_file() {
+            Err(TableError::NotInRun { folder: folder.to_owned(), file })
         } else {
             Err(TableError::Unfinished { folder: folder.to_owned(), what, file, command })
         }

@@ -4,7 +4,7 @@
 use hms_inputs::{InputError, Inputs};
 pub use hms_live::{
     Capacity, Limits, LiveError, LiveRun, Measurements, Program, RunSpec, Setting, check, enter,
-    run,
+    run, run_with_alerts,
 };
 use hms_machine::Duration;
 use hms_study::statistics::{CONFIDENCE, Estimate, estimate, paired_difference};

@@ -17,14 +17,14 @@ use std::os::unix::process::CommandExt;
 
 use hms_machine::{Bytes, Duration, Instant, NodeId};
 use hms_scenario::model::FaultKind;
-use hms_sim::world::draws;
+use hms_sim::world::{AlertRow, draws};
 use rustix::fs::{MemfdFlags, memfd_create};
 use rustix::process::{
     Pid, Signal, WaitOptions, getpid, kill_process_group, set_child_subreaper, waitpgid,
 };
 
 use crate::collect::{LiveRun, collect};
-use crate::control::{Assignment, NodeRole, Ports, Role, Secret, Status, send_handles};
+use crate::control::{Assignment, FromNode, NodeRole, Ports, Role, Secret, Status, send_handles};
 use crate::error::LiveError;
 use crate::limits::{Capacity, Limits, fitting};
 use crate::observation::{Observation, Row};
@@ -52,6 +52,20 @@ pub fn run(
     limits: &Limits,
     watch: &mut dyn FnMut(Instant) -> bool,
 ) -> Result<LiveRun, LiveError> {
+    run_with_alerts(spec, program, limits, watch, &mut |_| ())
+}
+
+/// As [`run`], and passes each alert to `on_alert` when a node sends it.
+///
+/// # Errors
+/// [`LiveError`].
+pub fn run_with_alerts(
+    spec: &RunSpec,
+    program: &Program,
+    limits: &Limits,
+    watch: &mut dyn FnMut(Instant) -> bool,
+    on_alert: &mut dyn FnMut(&AlertRow),
+) -> Result<LiveRun, LiveError> {
     let stack = spec.parse_stack()?;
     let setup = fitting(spec, limits, &Capacity::measure())?;
     set_child_subreaper(Some(getpid())).map_err(io::Error::from)?;
@@ -69,6 +83,7 @@ pub fn run(
         logs,
         rows,
         late: Duration::ZERO,
+        on_alert,
     };
     cluster.conduct(watch)?;
     let Cluster { hosts, logs, rows, late, .. } = cluster;
@@ -92,6 +107,7 @@ struct Cluster<'a> {
     rows: Vec<Row>,
     /// The longest that the beginning or end of a fault came after its time.
     late: Duration,
+    on_alert: &'a mut dyn FnMut(&AlertRow),
 }
 
 struct Host {
@@ -155,14 +171,17 @@ impl Group {
     }
 
     /// Reads what the node has said; false if it has ended before the run.
-    fn listen(&mut self) -> io::Result<bool> {
+    fn listen(&mut self, node: NodeId, on_alert: &mut dyn FnMut(&AlertRow)) -> io::Result<bool> {
         let open = self
             .socket
             .read_to_end(&mut self.unread)
             .is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock);
         let mut rest = &self.unread[..];
-        while let Some(status) = wire::take(&mut rest)? {
-            self.status = Some(status);
+        while let Some(message) = wire::take(&mut rest)? {
+            match message {
+                FromNode::Status(status) => self.status = Some(status),
+                FromNode::Alert(at, alert) => on_alert(&AlertRow { at, node, alert }),
+            }
         }
         self.unread = rest.to_vec();
         Ok(open || self.status.is_some_and(|status| status.done))
@@ -248,7 +267,7 @@ impl Cluster<'_> {
             // The temporary folder is often in memory.
             memory += host.disk.metadata()?.len();
             let Some(group) = &mut host.group else { continue };
-            if !group.listen()? {
+            if !group.listen(NodeId::from_index(index), self.on_alert)? {
                 return Err(LiveError::Node(NodeId::from_index(index)));
             }
             let status = group.status.unwrap_or_default();

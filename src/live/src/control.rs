@@ -6,7 +6,7 @@ use std::mem::MaybeUninit;
 use std::os::fd::{BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 
-use hms_machine::{AgentId, Duration, Instant, NodeId, Probe};
+use hms_machine::{AgentId, Alert, Duration, Instant, NodeId, Probe};
 use rustix::net::{
     RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
     SendAncillaryMessage, SendFlags, recvmsg, sendmsg,
@@ -74,6 +74,14 @@ impl Secret {
     pub(crate) fn matches(self, bytes: [u8; 16]) -> bool {
         std::hint::black_box(u128::from_le_bytes(self.0) ^ u128::from_le_bytes(bytes)) == 0
     }
+}
+
+/// From a node to the process that started it.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum FromNode {
+    Status(Status),
+    /// An alert, with the time at which it was sent.
+    Alert(Instant, Alert),
 }
 
 /// From a node: once when it can begin, then at intervals.

@@ -41,7 +41,7 @@ mod wire;
 
 pub use agent::{Answer, Failed, Request, Service, Services};
 pub use child::enter;
-pub use cluster::run;
+pub use cluster::{run, run_with_alerts};
 pub use collect::LiveRun;
 pub use error::LiveError;
 pub use limits::{Capacity, Limits, check};

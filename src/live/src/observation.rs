@@ -1,8 +1,8 @@
 //! What the processes of a run record. Each node appends to a file in memory, which outlives it.
 
 use hms_machine::{
-    AgentId, CallOutcome, Component, ConsensusEvent, Duration, Exit, Instant, NodeId, Reason,
-    Record, ServiceId, StateSource,
+    AgentId, Alert, CallOutcome, Component, ConsensusEvent, Duration, Exit, Instant, NodeId,
+    Reason, Record, ServiceId, StateSource,
 };
 use serde::{Deserialize, Serialize};
 
@@ -49,6 +49,7 @@ pub(crate) enum Observation {
     Call(CallStep),
     Stack(Record),
     Consensus(ConsensusEvent),
+    Alert(Alert),
     /// A disk that a fault affects was used.
     Hindered {
         failed: bool,

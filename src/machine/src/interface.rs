@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use crate::change::{ChangeId, Instruction, Notice};
 use crate::{
-    AgentEvent, AgentId, Bytes, Call, CallEnd, CallId, CallOutcome, CallSite, Component,
+    AgentEvent, AgentId, Alert, Bytes, Call, CallEnd, CallId, CallOutcome, CallSite, Component,
     ConsensusEvent, Directory, Draw, Duration, FallbackResponse, Instant, NodeId, Probe, Purpose,
     Reading, Reason, Record, Replication, Request, RequestId, StackFault, StateSource, Streams,
 };
@@ -302,6 +302,7 @@ pub struct Context<'a, M> {
     time_without_worker: Duration,
     consensus: Option<&'a mut Vec<ConsensusEvent>>,
     notices: Option<&'a mut Vec<Notice>>,
+    alerts: Option<&'a mut Vec<Alert>>,
     abort: Option<Box<str>>,
 }
 
@@ -345,6 +346,7 @@ impl<'a, M> Context<'a, M> {
             time_without_worker: Duration::ZERO,
             consensus: None,
             notices: None,
+            alerts: None,
             abort: None,
         }
     }
@@ -395,6 +397,19 @@ impl<'a, M> Context<'a, M> {
     pub fn notify(&mut self, notice: Notice) {
         if let Some(notices) = &mut self.notices {
             notices.push(notice);
+        }
+    }
+
+    /// The same context, which appends to `alerts` what [`Context::alert`] is told.
+    #[must_use]
+    pub fn alerting(self, alerts: &'a mut Vec<Alert>) -> Self {
+        Context { alerts: Some(alerts), ..self }
+    }
+
+    /// Sends an alert to its receiver, if the driver has any.
+    pub fn alert(&mut self, alert: Alert) {
+        if let Some(alerts) = &mut self.alerts {
+            alerts.push(alert);
         }
     }
 

@@ -9,6 +9,7 @@
 // A build of the whole workspace takes the unit tests from `tests/libraries`.
 #![cfg(not(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer))))]
 
+mod alert;
 mod call;
 pub mod change;
 mod component;
@@ -31,6 +32,7 @@ pub mod statistics;
 pub mod system;
 mod units;
 
+pub use alert::{Alert, AlertSubject};
 pub use call::{
     Call, CallEnd, CallId, CallOutcome, CallSite, CallSource, FallbackResponse, Origin, Priority,
     Request, RequestId,

@@ -45,7 +45,10 @@ class Run:
         return f"<hms.Run {self.name!r}, seed {self.seed}, {self.events} events, hash {self.trace_hash}>"
 
     def table(
-        self, name: Literal["runs", "loads", "latencies", "incidents", "series", "events", "reasons", "slos", "outages"]
+        self,
+        name: Literal[
+            "runs", "loads", "latencies", "incidents", "series", "events", "reasons", "slos", "outages", "alerts"
+        ],
     ) -> Table:
         """One of its tables."""
         return Table(self._native.table(name))

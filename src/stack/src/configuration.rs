@@ -11,7 +11,7 @@ use crate::balancing::{
 };
 use crate::breaker::{BreakerConfiguration, FallbackConfiguration, OriginConfiguration};
 use crate::coordination::CoordinationConfiguration;
-use crate::health::alerts::AlertConfiguration;
+use crate::health::alerts::{AlertConfiguration, AlertRoute};
 use crate::health::anomaly::AnomalyConfiguration;
 use crate::health::checks::{CheckConfiguration, Standard};
 use crate::health::detector::contract::ContractConfiguration;
@@ -52,6 +52,8 @@ macro_rules! components {
             /// The real systems whose settings these stand for, such as `istio`. A run follows
             /// those of their rules that no parameter states.
             pub systems: Arc<[String]>,
+            /// Who gets which alerts; the first route that fits takes an alert.
+            pub alert_routes: Arc<[AlertRoute]>,
             /// The user's own policies, with the values of their parameters.
             pub script: Option<Script>,
         }

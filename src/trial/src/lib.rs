@@ -58,7 +58,7 @@ pub use diagnosis::{Diagnosis, Mechanism};
 pub use entries::{Entry, entries};
 pub use hms_machine::statistics::quantile;
 pub use hms_sim::kernel::{QueueKind, TraceHash};
-pub use hms_sim::world::{Detail, LoadRecord, Requests, SeriesRow, TraceKind, TraceRow};
+pub use hms_sim::world::{AlertRow, Detail, LoadRecord, Requests, SeriesRow, TraceKind, TraceRow};
 pub use incidents::{
     Blockers, CauseKind, DetectionKind, FaultClass, Incident, Outage, OutageCause, Promise,
     Restoration, RestoreSummary, fault_label, fault_targets, kind_name, shown_end,
@@ -71,7 +71,7 @@ pub use recovery::Recovery;
 pub use settling::is_stationary;
 pub use stack_file::{
     FindParent, SCRIPT_ENDING, SYSTEMS, StackError, StackFiles, StackText, parse_stack,
-    render_changes, render_script, render_stack,
+    render_changes, render_routes, render_script, render_stack,
 };
 
 /// A cluster of nodes that run the stack.

@@ -133,7 +133,7 @@ pub fn text_of(configuration: &Configuration) -> String {
     let script = configuration.script.as_ref().map(hms_trial::render_script).unwrap_or_default();
     let text = changed.fold(systems + &script, |text, field| {
         set(&text, &field.tunable, field.value).unwrap_or(text)
-    });
+    }) + &hms_trial::render_routes(&configuration.alert_routes);
     if configuration.overrides.is_empty() {
         text
     } else {

@@ -79,6 +79,7 @@ impl From<TableError> for Failure {
             TableError::Damaged(error) => error.into(),
             TableError::Unknown { .. }
             | TableError::Unfinished { .. }
+            | TableError::NotInRun { .. }
             | TableError::Earlier { .. } => Failure::Invalid(error.to_string()),
         }
     }

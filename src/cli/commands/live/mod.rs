@@ -1,6 +1,8 @@
 //! `hms live` and `hms calibrate`: their arguments on every system, and the commands on Linux.
 
 #[cfg(target_os = "linux")]
+mod alerts;
+#[cfg(target_os = "linux")]
 mod calibration;
 #[cfg(target_os = "linux")]
 mod comparison;

@@ -9,9 +9,10 @@ use hms_lab::default_folders;
 use hms_lab::live::{self, Capacity, Limits, LiveError, LiveRun, Measurements, Program, Replicate};
 use hms_machine::{Bytes, Instant, Seed};
 use hms_results::MANIFEST;
-use hms_trial::{Detail, Progress, Unit};
+use hms_trial::{AlertRow, Detail, Progress, Unit};
 use serde_json::{Value, json};
 
+use super::alerts::AlertLines;
 use super::{Arguments, Shared, comparison};
 use crate::commands::run as simulated;
 use crate::failure::Failure;
@@ -57,7 +58,16 @@ impl Shared {
         let end = Instant::ZERO + inputs.scenario().run.duration;
         let tenths = |now: Instant| Instant::from_nanos(now.as_nanos() / 100_000_000 * 100_000_000);
         let watch = &mut |now| bar.watch(Progress { now: tenths(now), end, events: 0 });
-        let run = live::run(&live::plan(inputs), &program, &self.limits(), watch)?;
+        let mut lines = AlertLines::default();
+        let on_alert = &mut |row: &AlertRow| {
+            if !self.quiet
+                && let Some(line) = lines.line(row, inputs.scenario())
+            {
+                bar.message(&line);
+            }
+        };
+        let run =
+            live::run_with_alerts(&live::plan(inputs), &program, &self.limits(), watch, on_alert)?;
         drop(bar);
         let late = run
             .measurements

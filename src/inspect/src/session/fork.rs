@@ -41,6 +41,7 @@ impl Fork {
             let changed = one.overrides.settings().filter(|setting| !known.contains(setting));
             names.extend(changed.map(|(_, name, _)| name));
         }
+        names.extend((before.alert_routes != after.alert_routes).then_some("alerts.route"));
         names.retain(|name| is_read_at_boot(name));
         names.sort_unstable();
         names.dedup();

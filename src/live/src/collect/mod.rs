@@ -13,7 +13,8 @@ use hms_machine::{AgentId, Component, Duration, Exit, Instant, NodeId, Record};
 use hms_sim::cluster::storage::Entries;
 use hms_sim::faults::FaultId;
 use hms_sim::world::{
-    Audit, ConsensusRow, Detail, Ledger, Recorder, Stage, Totals, TraceKind, TraceRow, load_begins,
+    AlertRow, Audit, ConsensusRow, Detail, Ledger, Recorder, Stage, Totals, TraceKind, TraceRow,
+    load_begins,
 };
 use hms_stack::Configuration;
 use hms_trial::checkers::consensus::last_voters;
@@ -213,6 +214,9 @@ impl Collector<'_> {
             }
             Observation::Consensus(event) => {
                 self.recorder.consensus.push(ConsensusRow { at: self.now, node, event })
+            }
+            Observation::Alert(alert) => {
+                self.recorder.alerts.push(AlertRow { at: self.now, node, alert })
             }
             Observation::Hindered { failed } => self.recorder.harm.hinder(self.now, node, failed),
             Observation::Usage(usage) => {

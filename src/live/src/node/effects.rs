@@ -8,6 +8,7 @@ use super::Driver;
 use super::disk::Then;
 use super::links::Payload;
 use super::store::Stored;
+use crate::control::FromNode;
 use crate::observation::Observation;
 
 /// The first thing that the stack has decided about the request of an input, and why.
@@ -37,6 +38,7 @@ impl Driver {
         let now = self.now();
         let mut effects = Vec::new();
         let mut steps = Vec::new();
+        let mut alerts = Vec::new();
         let mut cx = Context::new(
             self.local.monotonic(now),
             self.local.wall(now),
@@ -44,7 +46,8 @@ impl Driver {
             &mut self.random,
             &mut effects,
         )
-        .reporting_to(&mut steps);
+        .reporting_to(&mut steps)
+        .alerting(&mut alerts);
         if let Some(open) = call.and_then(|call| self.calls.get(&call.0)) {
             cx.set_call_site(open.machine.site(now, &self.setup.streams));
         }
@@ -64,6 +67,10 @@ impl Driver {
             releases_worker: cx.releases_worker(),
         };
         steps.into_iter().for_each(|step| self.observe_at(now, Observation::Consensus(step)));
+        for alert in alerts {
+            self.tell_parent(&FromNode::Alert(now, alert.clone()));
+            self.observe_at(now, Observation::Alert(alert));
+        }
         for effect in effects {
             match effect {
                 Effect::Send { to, message } => self.send(to, Payload::Stack(message)),

@@ -30,7 +30,7 @@ use hms_sim::network::Network;
 use hms_stack::{Configuration, Node, StackMessage};
 use tokio::sync::mpsc;
 
-use crate::control::{FromAgent, NodeRole, Status, receive_handles};
+use crate::control::{FromAgent, FromNode, NodeRole, Status, receive_handles};
 use crate::observation::{Observation, Row, Usage, sample};
 use crate::spec::{RunSpec, Setup, Transition};
 use crate::system::{RunClock, process_cpu};
@@ -120,7 +120,7 @@ pub(crate) async fn serve(
     let [udp, tcp, disk, log] = receive_handles(&parent)?;
     let disk = File::from(disk);
     let (store, records) = Store::recover(&disk)?;
-    parent.write_all(&wire::frame(&Status::default()))?;
+    parent.write_all(&wire::frame(&FromNode::Status(Status::default())))?;
     let clock: RunClock = wire::read(&mut parent)?;
     let id = role.node;
     let now = clock.now();
@@ -218,7 +218,7 @@ impl Driver {
         }
         let status = self.report(end);
         log.write_all(&self.rows)?;
-        self.parent.write_all(&wire::frame(&Status { done: true, ..status }))
+        self.parent.write_all(&wire::frame(&FromNode::Status(Status { done: true, ..status })))
     }
 
     fn take(&mut self, event: Event) {
@@ -272,11 +272,14 @@ impl Driver {
             Timer::Report => {
                 self.reap_ended();
                 let status = self.report(at);
-                self.failure =
-                    self.failure.take().or(self.parent.write_all(&wire::frame(&status)).err());
+                self.tell_parent(&FromNode::Status(status));
                 self.plan_report();
             }
         }
+    }
+
+    fn tell_parent(&mut self, message: &FromNode) {
+        self.failure = self.failure.take().or(self.parent.write_all(&wire::frame(message)).err());
     }
 
     fn now(&self) -> Instant {

@@ -3,13 +3,13 @@
 use hms_inputs::Inputs;
 use hms_machine::sort::SharedSort;
 use hms_machine::{
-    BreakerState, CallOutcome, Cause, Component, Duration, Exit, Instant, Level, Record, Severity,
-    StateSource, Whole,
+    AlertSubject, BreakerState, CallOutcome, Cause, Component, Duration, Exit, Instant, Level,
+    Record, ServiceId, StateSource, Whole,
 };
 use hms_scenario::model::{Run, Slo};
 use hms_trial::{
-    CauseKind, DetectionKind, Incident, LoadRecord, Outage, OutageCause, Outcome, SeriesRow,
-    TraceKind, TraceRow,
+    AlertRow, CauseKind, DetectionKind, Incident, LoadRecord, Outage, OutageCause, Outcome,
+    SeriesRow, TraceKind, TraceRow,
 };
 use polars::prelude::*;
 
@@ -151,6 +151,7 @@ pub fn frame(table: Table, inputs: &Inputs, outcome: &Outcome) -> DataFrame {
         Table::Reasons => reasons(run_id, &super::reasons::reasons_of(inputs.scenario(), outcome)),
         Table::Slos => slos(run_id, &inputs.scenario().slos, &outcome.slos),
         Table::Outages => outages(run_id, &outcome.outages),
+        Table::Alerts => alerts(run_id, inputs, &outcome.recorder.alerts),
     }
 }
 
@@ -355,6 +356,32 @@ fn outages(run_id: &str, outages: &[Outage]) -> DataFrame {
     frame.texts("cause", outages.iter().map(|outage| outage.causes[0].kind.name()));
     frame.ids_maybe("fault", outages.iter().map(|outage| outage.causes.iter().find_map(fault)));
     frame.texts("causes", names.iter().map(String::as_str));
+    frame.finish()
+}
+
+fn alerts(run_id: &str, inputs: &Inputs, rows: &[AlertRow]) -> DataFrame {
+    let name = |service: ServiceId| Some(inputs.scenario().services[service.index()].name.as_str());
+    let places = || {
+        rows.iter().map(|row| match row.alert.subject {
+            AlertSubject::Replica(service, agent) => (name(service), Some(agent.0), None),
+            AlertSubject::Host(host) => (None, None, Some(host.0)),
+            AlertSubject::Service(service) => (name(service), None, None),
+        })
+    };
+
+    let mut frame = FrameBuilder::new(Table::Alerts, rows.len());
+    frame.same_text("run_id", run_id);
+    frame.integers("time_ns", rows.iter().map(|row| row.at.as_nanos()));
+    frame.floats("time_s", rows.iter().map(|row| row.at.as_secs_f64()));
+    frame.ids("node", rows.iter().map(|row| row.node.0));
+    frame.texts("receiver", rows.iter().map(|row| row.alert.receiver.as_str()));
+    frame.texts("state", rows.iter().map(|row| row.alert.state()));
+    frame.texts("severity", rows.iter().map(|row| row.alert.severity.name()));
+    frame.texts("subject", rows.iter().map(|row| row.alert.subject.kind()));
+    frame.texts_maybe("service", places().map(|(service, _, _)| service));
+    frame.ids_maybe("agent", places().map(|(_, agent, _)| agent));
+    frame.ids_maybe("host", places().map(|(_, _, host)| host));
+    frame.texts("cause", rows.iter().map(|row| row.alert.cause.name()));
     frame.finish()
 }
 
@@ -568,7 +595,7 @@ fn say_record(record: Record, justified: bool) -> EventFields {
         },
         Record::Alerted { severity, cause } => EventFields {
             kind: "alerted",
-            state: Some(severity_name(severity)),
+            state: Some(severity.name()),
             cause: Some(cause.name()),
             ..EventFields::default()
         },
@@ -589,14 +616,6 @@ pub(super) fn level_name(level: Level) -> &'static str {
         Level::Unknown => "unknown",
         Level::Degraded => "degraded",
         Level::Failed => "failed",
-    }
-}
-
-fn severity_name(severity: Severity) -> &'static str {
-    match severity {
-        Severity::Info => "info",
-        Severity::Warning => "warning",
-        Severity::Critical => "critical",
     }
 }
 

@@ -33,6 +33,8 @@ pub enum Table {
     Slos,
     /// One row per outage of clients, whatever its cause.
     Outages,
+    /// The alerts that nodes have sent to their receivers.
+    Alerts,
 }
 
 /// Type of a column's values.
@@ -331,9 +333,24 @@ const OUTAGES: &[ColumnDefinition] = columns! {
     "causes" Text "" always "Names of all likely causes in order of time, separated by commas.";
 };
 
+const ALERTS: &[ColumnDefinition] = columns! {
+    "run_id" Text "" always "The run.";
+    "time_ns" Integer "ns" always "When the alert was sent.";
+    "time_s" Float "s" always "The same in seconds.";
+    "node" Id "" always "The node that sent it.";
+    "receiver" Text "" always "The receiver of its route (`[[alerts.route]]`), or else `operator`.";
+    "state" Text "" always "firing or resolved.";
+    "severity" Text "" always "info, warning or critical.";
+    "subject" Text "" always "What it is about: replica, host or service.";
+    "service" Text "" maybe "Name of that service, or of the replica's.";
+    "agent" Id "" maybe "That replica, as in the table of events.";
+    "host" Id "" maybe "That host.";
+    "cause" Text "" always "What seems to be wrong.";
+};
+
 impl Table {
     /// Every table, in the order in which they are written.
-    pub const ALL: [Table; 9] = [
+    pub const ALL: [Table; 10] = [
         Table::Runs,
         Table::Loads,
         Table::Latencies,
@@ -343,6 +360,7 @@ impl Table {
         Table::Reasons,
         Table::Slos,
         Table::Outages,
+        Table::Alerts,
     ];
 
     /// Name in commands, metadata and file names.
@@ -357,6 +375,7 @@ impl Table {
             Table::Reasons => "reasons",
             Table::Slos => "slos",
             Table::Outages => "outages",
+            Table::Alerts => "alerts",
         }
     }
 
@@ -399,6 +418,10 @@ impl Table {
                 "One row per outage: a period after the warm-up in which more client requests \
                  failed than usual, whatever the cause."
             }
+            Table::Alerts => {
+                "One row each time that a node tells a receiver of an alert or of its end. Several \
+                 nodes may report one fault."
+            }
             Table::Reasons => {
                 "Why requests and calls failed, at which service and by which part of the stack, \
                  and how time was spent. Only what began after the warm-up and has ended counts."
@@ -418,6 +441,7 @@ impl Table {
             Table::Reasons => &["run_id", "subject", "service", "reason"],
             Table::Slos => &["run_id"],
             Table::Outages => &["run_id", "start_ns"],
+            Table::Alerts => &["run_id", "time_ns"],
         }
     }
 
@@ -442,6 +466,7 @@ impl Table {
             Table::Reasons => REASONS.to_vec(),
             Table::Slos => SLOS.to_vec(),
             Table::Outages => OUTAGES.to_vec(),
+            Table::Alerts => ALERTS.to_vec(),
         }
     }
 

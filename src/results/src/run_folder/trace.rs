@@ -223,7 +223,9 @@ impl<'a> Columns<'a> {
                 step: ChangeStep::named(self.state[row]?)?,
                 objection: self.cause[row].and_then(Objection::named),
             }),
-            "alerted" => Record::Alerted { severity: severity(self.state[row]?)?, cause: cause()? },
+            "alerted" => {
+                Record::Alerted { severity: Severity::named(self.state[row]?)?, cause: cause()? }
+            }
             _ => return None,
         })
     }
@@ -272,15 +274,6 @@ fn breaker(name: &str) -> Option<BreakerState> {
         "closed" => BreakerState::Closed,
         "open" => BreakerState::Open,
         "half_open" => BreakerState::HalfOpen,
-        _ => return None,
-    })
-}
-
-fn severity(name: &str) -> Option<Severity> {
-    Some(match name {
-        "info" => Severity::Info,
-        "warning" => Severity::Warning,
-        "critical" => Severity::Critical,
         _ => return None,
     })
 }

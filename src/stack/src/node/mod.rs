@@ -159,7 +159,12 @@ impl Machine for Node {
             watch: Watch::new(&configuration.health, &configuration.links, node, &directory, now),
             peers: Peers::new(&directory),
             assignments: Assignments::new(Arc::clone(&directory)),
-            health_checks: HealthChecks::new(node, configuration.monitoring(), &directory),
+            health_checks: HealthChecks::new(
+                node,
+                configuration.monitoring(),
+                &configuration.alert_routes,
+                &directory,
+            ),
             measured: None,
             impairment: None,
             recovery: Recovery::new(&directory, !life.remembered, now),

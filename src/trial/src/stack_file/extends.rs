@@ -1,7 +1,7 @@
 //! A stack file together with the files that it extends.
 //!
 //! Every file is applied once, after its ancestors, and contributes only the keys that it states.
-//! Overrides and systems accumulate.
+//! Overrides, systems and routes of alerts accumulate.
 
 use std::ops::Range;
 
@@ -11,6 +11,7 @@ use hms_stack::overrides::{Scope, Settings};
 use hms_stack::{Configuration, Value};
 
 use super::reader::{Found, Stated, StatedOverride, read_file};
+use super::routes::{self, ROUTES_MAX};
 use crate::settings::{Mistake, mistakes};
 
 /// Longest chain of files that extend each other. A longer one is almost certainly a mistake.
@@ -93,6 +94,15 @@ impl StackFiles {
                 Some((file, span.clone()))
             });
             found.push(self.locate(Problem::new(conflict.names[0], conflict.message), place));
+        }
+
+        // They are written into one file, which has to be read again.
+        let count = self.configuration.alert_routes.len();
+        if count > ROUTES_MAX {
+            let message = format!("this file and those that it extends have {count} routes");
+            let problem =
+                Problem::new(routes::PATH, message).expected(format!("at most {ROUTES_MAX}"));
+            found.push(self.locate(problem, None));
         }
         self.report(found)
     }
@@ -212,5 +222,14 @@ fn merge(files: &[(StackText, Stated)]) -> Configuration {
         }
     }
     configuration.systems = systems.into();
+
+    // The first route that fits decides, so a file's own come before those that it inherits.
+    let mut routes = Vec::new();
+    for route in all().rev().flat_map(|stated| &stated.alert_routes) {
+        if !routes.contains(route) {
+            routes.push(route.clone());
+        }
+    }
+    configuration.alert_routes = routes.into();
     configuration
 }

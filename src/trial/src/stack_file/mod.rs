@@ -3,6 +3,7 @@
 
 mod extends;
 mod reader;
+mod routes;
 mod script;
 #[cfg(test)]
 mod tests;
@@ -19,6 +20,7 @@ use crate::literal::literal;
 use crate::settings::{TUNABLES, render_tables};
 
 pub use extends::{FindParent, StackError, StackFiles, StackText};
+pub use routes::render_routes;
 pub use script::{SCRIPT_ENDING, render_script};
 
 /// The real systems that `system` may name.
@@ -80,6 +82,7 @@ pub fn render_stack(configuration: &Configuration) -> String {
             writeln!(write.text, "system = {}", toml::Value::from(configuration.systems.to_vec()));
     }
     without_script(configuration).walk(&mut write);
+    write.text += &render_routes(&configuration.alert_routes);
     write.text.extend(configuration.script.as_ref().map(render_script));
     if !configuration.overrides.is_empty() {
         let _ = write!(write.text, "\n{}", render_tables(configuration.overrides.tables()));
@@ -101,6 +104,9 @@ pub fn render_changes(base: &Configuration, configuration: &Configuration) -> St
         if value != before {
             let _ = writeln!(text, "{} = {}", tunable.name, literal(value));
         }
+    }
+    if configuration.alert_routes != base.alert_routes {
+        text += &render_routes(&configuration.alert_routes);
     }
     if configuration.script != base.script {
         text.extend(configuration.script.as_ref().map(render_script));

@@ -4,12 +4,13 @@ use std::ops::Range;
 
 use hms_machine::sorted::SortedMap;
 use hms_scenario::{Problem, parse_time};
+use hms_stack::health::alerts::AlertRoute;
 use hms_stack::overrides::{SCENARIO_SETTINGS, Scope};
 use hms_stack::{Tunable, Value};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::{SYSTEMS, VERSION, script, split};
+use super::{SYSTEMS, VERSION, routes, script, split};
 use crate::settings::{TUNABLES, out_of_scope, tunable};
 
 /// The keys at the top of a file that are not components.
@@ -28,6 +29,7 @@ pub(super) struct Stated {
     pub(super) systems: Vec<String>,
     pub(super) parameters: Found,
     pub(super) overrides: Vec<StatedOverride>,
+    pub(super) alert_routes: Vec<AlertRoute>,
     /// Whether it has that table, whose keys are known only with the script.
     pub(super) has_script: bool,
 }
@@ -90,6 +92,7 @@ impl Reader<'_> {
                 "system" => stated.systems = self.read_systems(value),
                 "override" => stated.overrides = self.read_overrides(value),
                 script::TABLE => stated.has_script = true,
+                "alerts" => self.read_alerts(value, &mut stated),
                 _ if components.contains(&name) => {
                     self.read_component(name, value, &mut stated.parameters)
                 }
@@ -194,6 +197,17 @@ impl Reader<'_> {
             };
             self.report(problem, key.span());
         }
+    }
+
+    /// Besides its parameters, the table `alerts` holds the routes.
+    fn read_alerts(&mut self, value: &Spanned<DeValue<'_>>, stated: &mut Stated) {
+        let mut parameters = value.clone();
+        if let DeValue::Table(table) = parameters.get_mut()
+            && let Some(tables) = table.remove("route")
+        {
+            stated.alert_routes = routes::read(self.text, &tables, &mut self.problems);
+        }
+        self.read_component("alerts", &parameters, &mut stated.parameters);
     }
 
     fn read_overrides(&mut self, value: &Spanned<DeValue<'_>>) -> Vec<StatedOverride> {

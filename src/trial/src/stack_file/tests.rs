@@ -28,6 +28,44 @@ fn what_is_written_is_read_back() {
 }
 
 #[test]
+fn routes_of_alerts_are_read_back_whatever_their_names() {
+    let text = "alerts.group_wait = '2s'
+        [[alerts.route]]
+        receiver = \"night \\\"shift\\\"\\n[health]\"
+        severity = 'critical'
+        subject = 'host'
+        [[alerts.route]]
+        receiver = 'chat'";
+    let configuration = parse_stack(text).unwrap();
+    assert_eq!(configuration.alert_routes[0].receiver, "night \"shift\"\n[health]");
+    assert_eq!(configuration.alert_routes.len(), 2);
+
+    let changes = render_changes(&Configuration::default(), &configuration);
+    for written in [render_stack(&configuration), changes] {
+        assert_eq!(parse_stack(&written).unwrap(), configuration);
+    }
+}
+
+#[test]
+fn a_wrong_route_is_reported_with_place_and_fix() {
+    for (keys, place, fix) in [
+        ("severity = 'critical'", "1:1", "receiver = \"pager\""),
+        ("receiver = 3", "2:12", "1 to 100 characters"),
+        ("receiver = 'a'\nseverity = 'fatal'", "3:12", "info, warning, critical"),
+        ("receiver = 'a'\nsubject = 'node'", "3:11", "replica, host, service"),
+        ("receiver = 'a'\nseverty = 'info'", "3:1", "did you mean `severity`"),
+    ] {
+        let message = error_text(&format!("[[alerts.route]]\n{keys}"));
+        assert!(
+            message.contains(&format!("stack.toml:{place}")) && message.contains(fix),
+            "{message}"
+        );
+    }
+    assert!(error_text("[alerts.route]\nreceiver = 'a'").contains("[[alerts.route]]"));
+    assert!(error_text(&"[[alerts.route]]\nreceiver = 'a'\n".repeat(65)).contains("at most 64"));
+}
+
+#[test]
 fn mistakes_are_reported_with_place_and_fix() {
     let message = error_text("[health]\nheartbeet = \"100ms\"\n");
     assert!(

@@ -2,6 +2,7 @@
 //! the mechanism off.
 
 mod alarms;
+mod alerts;
 mod attempts;
 mod autoscaler;
 mod blockers;

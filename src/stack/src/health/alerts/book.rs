@@ -191,6 +191,10 @@ impl Alerts {
         firing.alert.severity = firing.sources.values().copied().max().unwrap_or(severity);
         firing.alert.labels = labels;
         let alert = firing.alert;
+        if let Some(known) = known {
+            self.reroute(&alert, known, now);
+        }
+
         let happening = match known {
             None => {
                 self.counts.raised += 1;
@@ -210,8 +214,9 @@ impl Alerts {
         let Some(firing) = self.firing.get_mut(&fingerprint) else { return };
         firing.sources.remove(&source);
         if let Some(severity) = firing.sources.values().copied().max() {
-            firing.alert.severity = severity;
-            return;
+            let before = std::mem::replace(&mut firing.alert.severity, severity);
+            let alert = firing.alert;
+            return self.reroute(&alert, before, now);
         }
         let alert = firing.alert;
         self.firing.remove(&fingerprint);
@@ -312,6 +317,30 @@ impl Alerts {
             group.happen(alert, happening, now);
             *due = earlier(*due, group.due());
         });
+    }
+
+    /// An alert has had the severity `before`. It ends on the routes that no longer take it, and
+    /// begins on those that do now.
+    fn reroute(&mut self, alert: &Alert, before: Severity, now: Instant) {
+        if alert.severity == before {
+            return;
+        }
+        let [old, new] = [before, alert.severity].map(|severity| {
+            let mut numbers = Vec::new();
+            self.routes.walk(&Alert { severity, ..*alert }, &mut |number, _| numbers.push(number));
+            numbers
+        });
+        if old == new {
+            return;
+        }
+
+        for (key, group) in self.groups.iter_mut() {
+            if !new.contains(&key.route) && group.members.contains_key(&alert.fingerprint) {
+                group.happen(alert, Happening::Resolved, now);
+                self.due = earlier(self.due, group.due());
+            }
+        }
+        self.happen(alert, Happening::Raised, now);
     }
 
     /// Forgets groups without members, and finds the next due time.

@@ -20,4 +20,4 @@ pub use alert::{Alert, Fingerprint, Label, Labels, Matcher, Signal, Source};
 pub use book::{Alerts, Counts, Notification};
 pub use configuration::AlertConfiguration;
 pub use quiet::Inhibition;
-pub use routing::{Receiver, Route};
+pub use routing::{AlertRoute, Receiver, Route};

@@ -5,7 +5,7 @@
 //! up to the first that takes the alert, or further if that branch has `onward`. If no branch takes
 //! it, the route itself does.
 
-use hms_machine::Duration;
+use hms_machine::{Duration, Severity};
 
 use super::{Alert, AlertConfiguration, Label, Matcher};
 use crate::health::checks::SubjectKind;
@@ -17,8 +17,47 @@ pub enum Receiver {
     Supervisor,
     /// Cuts callers off.
     Breaker,
-    /// A person.
+    /// A person, who gets what no route of the user takes.
     Operator,
+    /// The receiver of a user's route, by the position of the first route that names it.
+    Named(usize),
+}
+
+/// A route as a stack file states it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AlertRoute {
+    /// The name of the receiver.
+    pub receiver: String,
+    /// It takes alerts of this severity or worse.
+    pub severity: Severity,
+    /// One of [`AlertRoute::SUBJECTS`]; `None` for all of them.
+    pub subject: Option<&'static str>,
+}
+
+impl AlertRoute {
+    /// The kinds of subject that a route can select.
+    pub const SUBJECTS: [&str; 3] = ["replica", "host", "service"];
+
+    fn matchers(&self) -> impl Iterator<Item = Matcher> {
+        let kinds: &[Option<SubjectKind>] = match self.subject {
+            Some("replica") => &[Some(SubjectKind::Agent), Some(SubjectKind::Peer)],
+            Some("host") => &[Some(SubjectKind::Node)],
+            Some(_) => &[Some(SubjectKind::Service)],
+            None => &[None],
+        };
+        kinds.iter().map(|kind| Matcher { severity_min: Some(self.severity), kind: *kind })
+    }
+}
+
+impl Receiver {
+    /// Its name, given the user's routes; `None` for the parts of the stack itself.
+    pub(crate) fn name(self, routes: &[AlertRoute]) -> Option<&str> {
+        match self {
+            Receiver::Supervisor | Receiver::Breaker => None,
+            Receiver::Operator => Some("operator"),
+            Receiver::Named(position) => Some(&routes[position].receiver),
+        }
+    }
 }
 
 /// A branch of the tree.
@@ -78,6 +117,23 @@ impl Route {
             operator.clone(),
         ];
         Route { branches, ..operator }
+    }
+
+    /// The standard tree, in which the first of these routes that fits takes an alert from the operator.
+    pub fn with_routes(configuration: &AlertConfiguration, routes: &[AlertRoute]) -> Route {
+        let mut root = Route::standard(configuration);
+        let operator = root.branches.pop().expect("the last branch is the operator's");
+        for route in routes {
+            let first = routes.iter().position(|other| other.receiver == route.receiver);
+            let receiver = first.map_or(Receiver::Operator, Receiver::Named);
+            root.branches.extend(route.matchers().map(|matches| Route {
+                matches,
+                receiver,
+                ..operator.clone()
+            }));
+        }
+        root.branches.push(operator);
+        root
     }
 
     /// Passes on every route that takes an alert, with its number in order of walking.

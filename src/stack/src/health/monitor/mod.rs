@@ -19,7 +19,7 @@ use hms_machine::{
 };
 use smallvec::{SmallVec, smallvec};
 
-use super::alerts::AlertConfiguration;
+use super::alerts::{AlertConfiguration, AlertRoute};
 use super::anomaly::AnomalyConfiguration;
 use super::checks::{
     self, Change, Checks, ErrorRate, Reading, ReadingKind, Registration, Schedule, Standard,
@@ -88,12 +88,17 @@ pub(crate) enum Finding {
 }
 
 impl HealthChecks {
-    pub(crate) fn new(node: NodeId, configuration: Monitoring, directory: &Arc<Directory>) -> Self {
+    pub(crate) fn new(
+        node: NodeId,
+        configuration: Monitoring,
+        routes: &Arc<[AlertRoute]>,
+        directory: &Arc<Directory>,
+    ) -> Self {
         HealthChecks {
             node,
             configuration,
             checks: Checks::new(),
-            reporter: Reporter::new(node, &configuration.alerts, directory),
+            reporter: Reporter::new(node, &configuration.alerts, routes, directory),
             round_at: None,
             asked: false,
             disk: DiskMeter::default(),

@@ -4,11 +4,15 @@
 use std::sync::Arc;
 
 use hms_machine::sorted::SortedMap;
-use hms_machine::{Cause, Context, Directory, Instant, Level, NodeId, Record, Severity};
+use hms_machine::{
+    Alert, AlertSubject, Cause, Context, Directory, Instant, Level, NodeId, Record, Severity,
+};
 
 use super::Finding;
 use super::chart::Anomaly;
-use crate::health::alerts::{AlertConfiguration, Alerts, Fingerprint, Labels, Signal, Source};
+use crate::health::alerts::{
+    AlertConfiguration, AlertRoute, Alerts, Fingerprint, Inhibition, Labels, Route, Signal, Source,
+};
 use crate::health::checks::{Change, Checks, Subject};
 
 /// What a node has reported.
@@ -17,6 +21,7 @@ pub(crate) struct Reporter {
     node: NodeId,
     pub(super) directory: Arc<Directory>,
     alerts: Alerts,
+    routes: Arc<[AlertRoute]>,
     /// Why this node has reported itself as degraded.
     pub(super) degraded: Option<Cause>,
     /// Faults of nodes that are reported but not acted upon, and how many tests see each.
@@ -28,12 +33,18 @@ impl Reporter {
     pub(super) fn new(
         node: NodeId,
         alerts: &AlertConfiguration,
+        routes: &Arc<[AlertRoute]>,
         directory: &Arc<Directory>,
     ) -> Self {
         Reporter {
             node,
             directory: Arc::clone(directory),
-            alerts: Alerts::new(alerts),
+            alerts: Alerts::with(
+                alerts,
+                Route::with_routes(alerts, routes),
+                Inhibition::standard(),
+            ),
+            routes: Arc::clone(routes),
             degraded: None,
             noted: SortedMap::new(),
             findings: Vec::new(),
@@ -170,7 +181,7 @@ impl Reporter {
         self.flush(cx);
     }
 
-    /// Records the notifications that are due.
+    /// Records the notifications that are due, and sends those for people.
     #[inline]
     pub(super) fn flush<M>(&mut self, cx: &mut Context<'_, M>) {
         if self.alerts.deadline().is_some_and(|due| due <= cx.now) {
@@ -181,12 +192,36 @@ impl Reporter {
     #[cold]
     fn flush_alerts<M>(&mut self, cx: &mut Context<'_, M>) {
         self.alerts.flush(cx.now, |notification| {
-            for alert in notification.firing {
+            for alert in &notification.firing {
                 cx.record(Record::Alerted {
                     severity: alert.severity,
                     cause: alert.fingerprint.cause,
                 });
             }
+
+            let Some(receiver) = notification.receiver.name(&self.routes) else { return };
+            for (alerts, is_resolved) in
+                [(notification.firing, false), (notification.resolved, true)]
+            {
+                for alert in alerts {
+                    let Fingerprint { subject, cause } = alert.fingerprint;
+                    let Some(subject) = alert_subject(subject, &self.directory) else { continue };
+                    let (receiver, severity) = (receiver.to_owned(), alert.severity);
+                    cx.alert(Alert { receiver, is_resolved, severity, subject, cause });
+                }
+            }
         });
+    }
+}
+
+/// A subject as receivers know it. Zones and the cluster have no checks, and so no alerts.
+fn alert_subject(subject: Subject, directory: &Directory) -> Option<AlertSubject> {
+    match subject {
+        Subject::Agent(agent) | Subject::Peer(agent) => {
+            Some(AlertSubject::Replica(directory.agents[agent.index()].service, agent))
+        }
+        Subject::Node(node) => Some(AlertSubject::Host(node)),
+        Subject::Service(service) => Some(AlertSubject::Service(service)),
+        Subject::Zone(_) | Subject::Cluster => None,
     }
 }
