@@ -46,9 +46,7 @@ class Run:
 
     def table(
         self,
-        name: Literal[
-            "runs", "loads", "latencies", "incidents", "series", "events", "reasons", "slos", "outages", "alerts"
-        ],
+        name: Literal["runs", "loads", "latencies", "incidents", "series", "events", "reasons", "slos", "outages", "alerts"],
     ) -> Table:
         """One of its tables."""
         return Table(self._native.table(name))
