@@ -24,7 +24,10 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("hms-settings", &["hms-machine", "hms-stack"]),
     ("hms-interop", &["hms-dataset", "hms-machine", "hms-scenario", "hms-settings"]),
     ("hms-sim", &["hms-machine", "hms-scenario"]),
-    ("hms-trial", &["hms-machine", "hms-scenario", "hms-stack", "hms-evolve", "hms-sim"]),
+    (
+        "hms-trial",
+        &["hms-machine", "hms-scenario", "hms-settings", "hms-stack", "hms-evolve", "hms-sim"],
+    ),
     ("hms-live", &["hms-machine", "hms-scenario", "hms-stack", "hms-sim", "hms-trial"]),
     (
         "hms-inputs",

@@ -3,9 +3,9 @@
 mod fingerprint;
 
 /// The crates that a trial is made of.
-const CRATES: [&str; 12] = [
+const CRATES: [&str; 13] = [
     "machine", "dataset", "scenario", "raft", "rollout", "metrics", "evolve", "script", "stack",
-    "sim", "trial", "inputs",
+    "settings", "sim", "trial", "inputs",
 ];
 
 fn main() -> Result<(), String> {

@@ -298,12 +298,24 @@ fn what_cannot_run_live_is_rejected_with_what_would_fit() {
 }
 
 #[test]
-fn the_whole_stack_runs_a_system_that_is_already_running_and_says_what_is_left_out() {
+fn a_live_leader_has_its_plans_answered() {
+    let values = [
+        "fault=[{ kind = 'gray', at = '1s', errors = 0.5, target.service = 'store' }]",
+        "load[0].retries=0",
+        "stack.optimizer.window=2s",
+        "stack.metrics.every=500ms",
+    ];
+    let report = hms(&Bench::new(), "live three.toml --stack full --json", &values).json();
+    let plans = report["changes"]["history"].as_array().unwrap();
+    assert!(plans.iter().any(|plan| plan["steps"][1]["step"] == "kept"), "{plans:#?}");
+}
+
+#[test]
+fn the_whole_stack_runs_a_system_that_is_already_running() {
     let bench = Bench::new();
     bench.hms(&["live", "self-healing", "--dry-run"]).ok();
     // No request could succeed if the replicas had to start.
     let values = ["run.running=true", "service[0].startup=1min"];
     let ended = hms(&bench, "live three.toml --stack full --json", &values);
-    assert!(ended.stderr.contains("the optimizer changes nothing"), "{}", ended.stderr);
     assert!(ended.json()["objectives"]["availability"]["value"].as_f64() > Some(0.5));
 }

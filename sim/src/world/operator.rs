@@ -7,9 +7,9 @@
 use std::collections::VecDeque;
 
 use hms_machine::change::{
-    ChangeId, ChangeStep, Document, Edit, Instruction, Notice, PlanRequest, Proposal, Push,
-    RELEASE, Setting,
+    ChangeId, ChangeStep, Document, Edit, Instruction, Notice, PlanRequest, Push, RELEASE, Setting,
 };
+use hms_machine::planning::{Briefing, Plan};
 use hms_machine::{Duration, Instant, Machine, NodeId, Seed};
 use hms_scenario::model::{ChangeFault, Flaw, Scenario};
 
@@ -18,12 +18,12 @@ use super::machines::InputCost;
 use super::{Kernel, World};
 use crate::faults::FaultId;
 
-/// Time between two attempts to push, and until a dry run or a plan is answered.
+/// Time between two attempts to push, and until a dry run is answered or a plan begins.
 const ROUND: Duration = Duration::from_secs(1);
 
 /// Answers a request for a plan, given the scenario, the installed configuration and a seed of its
 /// own.
-pub type Planner<C> = fn(&Scenario, &C, &PlanRequest, Seed) -> Proposal;
+pub type Planner<C> = fn(&Scenario, &C, &PlanRequest, &Briefing, Seed) -> Plan;
 
 /// What a node has told about the configuration.
 #[derive(Clone, Debug, PartialEq)]
@@ -43,6 +43,8 @@ pub(super) struct Operator {
     pushes: VecDeque<FaultId>,
     /// Requests that are not answered yet.
     requests: Vec<(NodeId, Notice)>,
+    /// Plans that are made, each with its leader and the time at which its CPU time has passed.
+    plans: Vec<(NodeId, Instant, Plan)>,
     /// Faults in progress that cut hosts off from the store.
     pub(super) cuts: Vec<FaultId>,
     /// The newest version that was seen, if any besides the first.
@@ -112,18 +114,17 @@ impl<M: Machine> World<M> {
         self.operator.is_due = false;
         for (node, request) in std::mem::take(&mut self.operator.requests) {
             let seed = self.streams.seed().derive("operator", kernel.now().as_nanos());
-            let answer = match (request, self.planner) {
-                _ if !self.is_within_reach(node) => continue,
-                (Notice::Rehearse(change), _) => {
-                    Instruction::Rehearsed(self.dry_run(node, change, seed, kernel))
+            match request {
+                Notice::Rehearse(change) if self.is_within_reach(node) => {
+                    let answer = Instruction::Rehearsed(self.dry_run(node, change, seed, kernel));
+                    self.instruct(node, &answer, kernel);
                 }
-                (Notice::Plan(request), Some(plan)) => {
-                    Instruction::Planned(plan(&self.scenario, &self.configuration, &request, seed))
-                }
-                _ => continue,
-            };
-            self.instruct(node, &answer, kernel);
+                Notice::Plan(request) => self.make_plan(node, &request, seed, kernel.now()),
+                _ => {}
+            }
         }
+        self.deliver_plans(kernel);
+
         let Some(push) = self
             .operator
             .pushes
@@ -137,6 +138,31 @@ impl<M: Machine> World<M> {
             .map(NodeId::from_index)
             .for_each(|host| self.instruct(host, &push, kernel));
         self.schedule_operator(ROUND, kernel);
+    }
+
+    fn make_plan(&mut self, leader: NodeId, request: &PlanRequest, seed: Seed, now: Instant) {
+        let briefing = self.machine(leader).and_then(M::briefing);
+        let (Some(planner), Some(briefing)) = (self.planner, briefing) else { return };
+        let plan = planner(&self.scenario, &self.configuration, request, briefing, seed);
+        let ready_at = now.saturating_add(plan.cpu.saturating_sub(ROUND));
+        self.operator.plans.push((leader, ready_at, plan));
+    }
+
+    fn deliver_plans(&mut self, kernel: &mut Kernel) {
+        for (leader, ready_at, plan) in std::mem::take(&mut self.operator.plans) {
+            // A plan is made on its leader's host. It waits out a pause, and is lost in a crash.
+            if self.machine(leader).is_none() {
+                continue;
+            }
+            if kernel.now() < ready_at || !self.works(leader) {
+                self.operator.plans.push((leader, ready_at, plan));
+                self.schedule_operator(ROUND, kernel);
+            } else {
+                self.drive(leader, InputCost::Free, kernel, |machine, cx| {
+                    machine.take_plan(&plan, cx)
+                });
+            }
+        }
     }
 
     fn is_within_reach(&self, node: NodeId) -> bool {

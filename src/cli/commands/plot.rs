@@ -13,7 +13,7 @@ use crate::{folders, output};
 
 const EXAMPLES: &str = "\
 Examples:
-  hms plot latest                                       three SVG files in the folder `plots` of the newest run
+  hms plot latest                                       SVG files in the folder `plots` of the newest run
   hms plot latest --kind timeline --out timeline.png    one picture, in the format of its name
   hms plot results/quickstart-1 --format png --theme dark --out pictures
   hms plot results/quickstart-timeouts                  of a sweep: its objectives over its axes
@@ -51,7 +51,9 @@ enum KindName {
     Goodput,
     /// Cumulative distribution of latencies, and its tail
     Latency,
-    /// One file of each
+    /// The error rate over time, with each change of the configuration and its reason
+    Learning,
+    /// One file of each; the learning curve only if the configuration changed
     All,
 }
 
@@ -71,12 +73,6 @@ enum Theme {
 
 /// Draws the pictures.
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let kinds = match arguments.kind {
-        KindName::Timeline => &[Kind::Timeline][..],
-        KindName::Goodput => &[Kind::Goodput],
-        KindName::Latency => &[Kind::Latency],
-        KindName::All => &Kind::ALL,
-    };
     let tone = match arguments.theme {
         Theme::Light => Tone::Light,
         Theme::Dark => Tone::Dark,
@@ -86,9 +82,16 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if folder_kind != FolderKind::Run {
         return of_campaign(arguments, &results, folder_kind, tone);
     }
+    let run = Run::read(&hms_results::read(&results)?)?;
+    let kinds = match arguments.kind {
+        KindName::Timeline => vec![Kind::Timeline],
+        KindName::Goodput => vec![Kind::Goodput],
+        KindName::Latency => vec![Kind::Latency],
+        KindName::Learning => vec![Kind::Learning],
+        KindName::All => Kind::ALL.into_iter().filter(|kind| kind.suits(&run)).collect(),
+    };
     let (places, format) =
         places(arguments, &results, &kinds.iter().map(|kind| kind.name()).collect::<Vec<_>>())?;
-    let run = Run::read(&hms_results::read(&results)?)?;
     for (kind, path) in kinds.iter().zip(places) {
         files::replace(&path, &plots::draw(*kind, format, tone, &run))
             .map_err(|error| Failure::Failed(error.to_string()))?;

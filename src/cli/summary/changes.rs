@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use hms_lab::run::{applied_p99, changes_per_hour};
 use hms_machine::Duration;
-use hms_machine::change::ChangeStep;
+use hms_machine::change::{ChangeId, ChangeStep};
 use hms_machine::format::{self, clock};
 use hms_machine::sort::SharedSort;
 use hms_scenario::model::Scenario;
@@ -30,10 +30,17 @@ pub(super) fn write(text: &mut String, scenario: &Scenario, outcome: &Outcome, v
         return;
     };
     let _ = writeln!(text, "{}", paint(Style::Strong, "Configuration changes"));
-    for change in changes.history.iter().take(listed) {
+    // Plans that have changed nothing make room for all others.
+    let mut shown = Vec::from_iter(&changes.history);
+    shown.shared_sort_by_key(|change| change.step(ChangeStep::Kept).is_some());
+    shown.truncate(listed);
+    shown.shared_sort_by_key(|change| change.at);
+    for change in shown {
         write_state(text, change);
         if view == View::Details {
             write_steps(text, change);
+        } else if change.id >= ChangeId::OPTIMIZER {
+            write_detail(text, change.reason());
         }
     }
     if changes.history.len() > listed {
@@ -148,12 +155,11 @@ fn write_steps(text: &mut String, change: &Change) {
     let details =
         [Planning, Kept, Advised, Validated, Paced, Paused, Refused, RollingBack, Finished]
             .map(|step| change.step(step));
-    for (_, detail) in details.into_iter().flatten().filter(|(_, detail)| !detail.is_empty()) {
-        let _ = writeln!(
-            text,
-            "{:10}{}",
-            "",
-            paint(Style::Dim, &detail.replace(char::is_control, " "))
-        );
+    details.into_iter().flatten().for_each(|(_, detail)| write_detail(text, detail));
+}
+
+fn write_detail(text: &mut String, detail: &str) {
+    for part in detail.replace(char::is_control, " ").split_terminator("; ") {
+        let _ = writeln!(text, "{:10}{}", "", paint(Style::Dim, part));
     }
 }

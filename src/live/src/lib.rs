@@ -20,6 +20,7 @@
 //! - A node's CPU time includes transport, disk and recording, and is split among components by
 //!   their inputs.
 //! - Network delays below 1 ms are not imposed, and clock faults shift only the stack's clock.
+//! - A change has no dry run, since a cluster cannot be forked.
 //! - Hosts do not report a lack of cores, so `shedding.cpu_margin` does not act.
 #![cfg(target_os = "linux")]
 // A build of the whole workspace takes the unit tests from `tests/libraries`.

@@ -1,5 +1,6 @@
 //! What the processes of a run record. Each node appends to a file in memory, which outlives it.
 
+use hms_machine::change::Notice;
 use hms_machine::{
     AgentId, Alert, CallOutcome, Component, ConsensusEvent, Duration, Exit, Instant, NodeId,
     Reason, Record, ServiceId, StateSource,
@@ -50,6 +51,7 @@ pub(crate) enum Observation {
     Stack(Record),
     Consensus(ConsensusEvent),
     Alert(Alert),
+    Notice(Notice),
     /// A disk that a fault affects was used.
     Hindered {
         failed: bool,

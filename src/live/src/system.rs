@@ -42,10 +42,15 @@ pub(crate) fn process_cpu() -> Duration {
     read(ClockId::ProcessCPUTime)
 }
 
+/// The same of this thread.
+pub(crate) fn thread_cpu() -> Duration {
+    read(ClockId::ThreadCPUTime)
+}
+
 /// Uses this much CPU time, however long that takes.
 pub(crate) fn compute(cpu: Duration) {
-    let until = read(ClockId::ThreadCPUTime).saturating_add(cpu);
-    while read(ClockId::ThreadCPUTime) < until {}
+    let until = thread_cpu().saturating_add(cpu);
+    while thread_cpu() < until {}
 }
 
 /// A size in a file of `/proc` with lines like `MemAvailable:  1024 kB`.

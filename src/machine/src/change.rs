@@ -90,7 +90,7 @@ pub enum Instruction {
 }
 
 /// From a node to the operator's tools and other observers.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Notice {
     /// A record of the trace, with its details in words.
     Step(ChangeRecord, String),
@@ -148,7 +148,7 @@ pub struct Rehearsal {
 }
 
 /// The measured conditions of a cluster.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Conditions {
     /// Requests per second, by ingress node.
     pub loads: BTreeMap<NodeId, f64>,
@@ -163,7 +163,7 @@ pub struct Conditions {
 }
 
 /// What a planner is told.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PlanRequest {
     /// The number that the change will have.
     pub change: ChangeId,

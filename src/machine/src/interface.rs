@@ -16,6 +16,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use crate::change::{ChangeId, Instruction, Notice};
+use crate::planning::{Briefing, Plan};
 use crate::{
     AgentEvent, AgentId, Alert, Bytes, Call, CallEnd, CallId, CallOutcome, CallSite, Component,
     ConsensusEvent, Directory, Draw, Duration, FallbackResponse, Instant, NodeId, Probe, Purpose,
@@ -56,6 +57,16 @@ pub trait Machine: Clone {
 
     /// Takes an instruction of the operator's tools, as [`Machine::handle`] takes an input.
     fn instruct(&mut self, _instruction: &Instruction, _cx: &mut Context<'_, Self::Message>) {}
+
+    /// What goes with the machine's [request for a plan](Notice::Plan), while it awaits the answer.
+    fn briefing(&self) -> Option<&Briefing> {
+        None
+    }
+
+    /// Takes that answer, as [`Machine::handle`] takes an input.
+    fn take_plan(&mut self, plan: &Plan, cx: &mut Context<'_, Self::Message>) {
+        self.instruct(&Instruction::Planned(plan.proposal.clone()), cx);
+    }
 
     /// The release of the services' own configuration that agents load when they start here; 0 is
     /// the installed one.

@@ -20,6 +20,7 @@ pub mod distributions;
 pub mod format;
 mod ids;
 mod interface;
+pub mod planning;
 mod process;
 pub mod protocol;
 mod random;

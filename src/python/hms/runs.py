@@ -46,12 +46,24 @@ class Run:
 
     def table(
         self,
-        name: Literal["runs", "loads", "latencies", "incidents", "series", "events", "reasons", "slos", "outages", "alerts"],
+        name: Literal[
+            "runs",
+            "loads",
+            "latencies",
+            "incidents",
+            "series",
+            "events",
+            "reasons",
+            "slos",
+            "outages",
+            "alerts",
+            "changes",
+        ],
     ) -> Table:
         """One of its tables."""
         return Table(self._native.table(name))
 
-    def plot(self, kind: Literal["timeline", "goodput", "latency"] = "timeline") -> Picture:
+    def plot(self, kind: Literal["timeline", "goodput", "latency", "learning"] = "timeline") -> Picture:
         """One of the charts of `hms plot`."""
         return Picture(self._native, kind)
 

@@ -218,6 +218,9 @@ impl Configuration {
             heartbeat: self.health.heartbeat,
             latency_ratio: self.checks.latency_ratio,
             exhaustion_share: self.checks.exhaustion_share,
+            explores: self.optimizer.enabled
+                && self.optimizer.apply
+                && self.optimizer.may_change("supervisor.start_patience"),
         }
     }
 

@@ -42,6 +42,7 @@ mod undetected;
 use std::ops::Range;
 use std::sync::Arc;
 
+use hms_machine::change::Notice;
 use hms_machine::{Instant, NodeId, Seed};
 use hms_scenario::model::{Run, Scenario};
 use hms_sim::faults::Schedule;
@@ -50,6 +51,7 @@ use hms_sim::services::placement::Placement;
 use hms_sim::world::{Recorder, Setup, Totals, World};
 use hms_stack::{Configuration, Node};
 
+use checkers::changes::Ended;
 use timeline::Timeline;
 
 pub use checkers::Findings;
@@ -201,7 +203,7 @@ impl Trial {
             Setup { detail: self.detail, queue: self.queue, schedule: self.schedule.clone() };
         let mut simulation =
             World::simulation(Arc::clone(&self.scenario), Arc::new(stack), self.seed, setup);
-        simulation.model.plan_with(planner::plan);
+        simulation.model.plan_with(planner::plan_in_simulation);
         simulation
     }
 
@@ -290,12 +292,16 @@ impl Trial {
         let events = simulation.events();
         let spent = simulation.model.totals(simulation.now());
         let voters: Vec<_> = self.voters(&simulation);
-        let unchanged = |until| self.series_without_changes(&simulation.model.schedule, until);
-        let changes = self
-            .stack
-            .rollout
-            .enabled
-            .then(|| checkers::changes::check(&simulation.model, &unchanged));
+        let world = &simulation.model;
+        let changes = self.stack.rollout.enabled.then(|| {
+            self.check_changes(&Ended {
+                scenario: &world.scenario,
+                schedule: &world.schedule,
+                recorder: &world.recorder,
+                releases: world.releases().collect(),
+                works: &|node| world.works(node),
+            })
+        });
         let World { schedule, recorder, .. } = simulation.model;
         self.judge_with(
             Observed { hash, chunks, events, schedule, recorder, spent, voters },
@@ -305,7 +311,18 @@ impl Trial {
 
     /// Reads the figures off the records of a run, whichever driver has made them.
     pub fn judge(&self, observed: Observed) -> Outcome {
-        self.judge_with(observed, None)
+        let Observed { schedule, recorder, .. } = &observed;
+        let has_changes = recorder.notices.iter().any(|row| matches!(row.notice, Notice::Step(..)));
+        let changes = has_changes.then(|| {
+            let works = &|node| checkers::changes::works_at_end(node, &recorder.trace);
+            let scenario = &self.scenario;
+            self.check_changes(&Ended { scenario, schedule, recorder, releases: Vec::new(), works })
+        });
+        self.judge_with(observed, changes)
+    }
+
+    fn check_changes(&self, run: &Ended<'_>) -> checkers::changes::Changes {
+        checkers::changes::check(run, &|until| self.series_without_changes(run.schedule, until))
     }
 
     fn judge_with(

@@ -107,12 +107,6 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Some(out) => hms_results::check_place(out)?,
         None => hms_results::check_writable(&default_folders::first(&inputs.scenario().name))?,
     }
-    if inputs.stack().optimizer.enabled {
-        output::message(
-            "note: the optimizer changes nothing in a live run, since it tries each change on a \
-             copy of a simulation. The rest of the stack runs.",
-        );
-    }
     if *dry_run {
         let time = inputs.scenario().run.duration * seeds.len() as u64;
         return output::print(&format!(

@@ -13,8 +13,8 @@ use hms_machine::{AgentId, Component, Duration, Exit, Instant, NodeId, Record};
 use hms_sim::cluster::storage::Entries;
 use hms_sim::faults::FaultId;
 use hms_sim::world::{
-    AlertRow, Audit, ConsensusRow, Detail, Ledger, Recorder, Stage, Totals, TraceKind, TraceRow,
-    load_begins,
+    AlertRow, Audit, ConsensusRow, Detail, Ledger, NoticeRow, Recorder, Stage, Totals, TraceKind,
+    TraceRow, load_begins,
 };
 use hms_stack::Configuration;
 use hms_trial::checkers::consensus::last_voters;
@@ -217,6 +217,9 @@ impl Collector<'_> {
             }
             Observation::Alert(alert) => {
                 self.recorder.alerts.push(AlertRow { at: self.now, node, alert })
+            }
+            Observation::Notice(notice) => {
+                self.recorder.notices.push(NoticeRow { at: self.now, node, notice })
             }
             Observation::Hindered { failed } => self.recorder.harm.hinder(self.now, node, failed),
             Observation::Usage(usage) => {

@@ -1,8 +1,9 @@
 //! Gives inputs to the stack and carries out its effects, in order.
 
-use hms_machine::{Context, Effect, Input, Machine, Reason};
+use hms_machine::change::Notice;
+use hms_machine::{Context, Effect, Input, Machine, Reason, RequestId};
 use hms_sim::call::Decision;
-use hms_stack::StackMessage;
+use hms_stack::{Node, StackMessage};
 
 use super::Driver;
 use super::disk::Then;
@@ -35,9 +36,29 @@ impl Driver {
             Input::Request(request) => (None, Some(request.id)),
             _ => (None, None),
         };
+        let open = call.and_then(|call| self.calls.get(&call.0));
+        let site = open.map(|open| open.machine.site(self.now(), &self.setup.streams));
+        let without_worker = match &input {
+            Input::RequestEnded { request, .. } => self.without_worker.remove(&request.0),
+            _ => None,
+        };
+        self.act(subject, |stack, cx| {
+            site.into_iter().for_each(|site| cx.set_call_site(site));
+            cx.set_time_without_worker(without_worker.unwrap_or_default());
+            stack.handle(input, cx);
+        })
+    }
+
+    /// Lets the stack take one step, which may decide about the request `subject`.
+    pub(super) fn act(
+        &mut self,
+        subject: Option<RequestId>,
+        step: impl FnOnce(&mut Node, &mut Context<'_, StackMessage>),
+    ) -> Admission {
         let now = self.now();
         let mut effects = Vec::new();
         let mut steps = Vec::new();
+        let mut notices = Vec::new();
         let mut alerts = Vec::new();
         let mut cx = Context::new(
             self.local.monotonic(now),
@@ -47,14 +68,9 @@ impl Driver {
             &mut effects,
         )
         .reporting_to(&mut steps)
+        .notifying(&mut notices)
         .alerting(&mut alerts);
-        if let Some(open) = call.and_then(|call| self.calls.get(&call.0)) {
-            cx.set_call_site(open.machine.site(now, &self.setup.streams));
-        }
-        if let Input::RequestEnded { request, .. } = &input {
-            cx.set_time_without_worker(self.without_worker.remove(&request.0).unwrap_or_default());
-        }
-        self.stack.handle(input, &mut cx);
+        step(&mut self.stack, &mut cx);
         if let Some(mistake) = cx.take_abort() {
             let message = format!("{mistake} (at {:.3} s of the run)", now.as_secs_f64());
             self.failure.get_or_insert(std::io::Error::other(message));
@@ -67,6 +83,12 @@ impl Driver {
             releases_worker: cx.releases_worker(),
         };
         steps.into_iter().for_each(|step| self.observe_at(now, Observation::Consensus(step)));
+        for notice in notices {
+            if let Notice::Plan(request) = &notice {
+                self.begin_plan(request.clone());
+            }
+            self.observe_at(now, Observation::Notice(notice));
+        }
         for alert in alerts {
             self.tell_parent(&FromNode::Alert(now, alert.clone()));
             self.observe_at(now, Observation::Alert(alert));

@@ -10,6 +10,7 @@ mod disk;
 mod effects;
 mod faults;
 mod links;
+mod planning;
 mod readings;
 mod replication;
 mod requests;
@@ -23,6 +24,7 @@ use std::io::{self, Write};
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 
+use hms_machine::planning::Plan;
 use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Boot, Duration, Input, Instant, Machine, NodeId, NodeRandom};
 use hms_sim::cluster::clock::Clock;
@@ -47,6 +49,7 @@ enum Event {
     /// `None`: the process has closed its socket.
     Agent(ProcessId, Option<FromAgent>),
     Written(Written),
+    Planned(Box<Plan>),
 }
 
 type Events = mpsc::UnboundedSender<Event>;
@@ -81,6 +84,8 @@ struct Driver {
     local: Clock,
     booted: Instant,
     stack: Node,
+    /// The configuration with which it was installed.
+    installed: Arc<Configuration>,
     random: NodeRandom,
     /// Inputs that arose while another was handled.
     inputs: VecDeque<Input<StackMessage>>,
@@ -139,6 +144,7 @@ pub(crate) async fn serve(
     let (events, inbox) = mpsc::unbounded_channel();
     let mut driver = Box::new(Driver {
         stack: Node::boot(&configuration, boot),
+        installed: configuration,
         random: NodeRandom::new(setup.streams),
         transport: Transport::open(
             udp.into(),
@@ -230,6 +236,9 @@ impl Driver {
             }
             Event::Agent(process, None) => self.reap(process.agent),
             Event::Written(written) => self.written(written),
+            Event::Planned(plan) => {
+                self.act(None, |stack, cx| stack.take_plan(&plan, cx));
+            }
         }
         self.feed_waiting();
     }

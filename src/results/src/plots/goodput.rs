@@ -138,7 +138,7 @@ fn draw_latency(canvas: &mut Canvas, theme: &Theme, run: &Run, panel: Panel, tim
 
 /// A band for the warm-up, bands where at least one fault is active, and strokes for momentary
 /// faults.
-fn shade_faults(canvas: &mut Canvas, theme: &Theme, run: &Run, panel: &Panel) {
+pub(super) fn shade_faults(canvas: &mut Canvas, theme: &Theme, run: &Run, panel: &Panel) {
     if run.warmup > 0.0 {
         canvas.rectangle(
             (panel.left, panel.top),

@@ -14,6 +14,7 @@ mod elections;
 mod goodput;
 mod heat_map;
 mod latency;
+mod learning;
 mod model_check;
 mod run;
 pub mod search;
@@ -29,7 +30,7 @@ pub use canvas::encode as encode_png;
 pub use chart::{CURVE_COLORS, Chart, ChartCurve, CurveRole, HeatMap};
 pub use elections::{ElectionCurve, ElectionPoint, draw_elections};
 pub use model_check::{ModelRow, ModelSide, draw_model_check};
-pub use run::{Curve, Fault, Interval, Run};
+pub use run::{Change, Curve, Fault, Interval, Run};
 
 /// A chart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,6 +42,8 @@ pub enum Kind {
     Goodput,
     /// How many requests succeeded, and how many ended, within a time; and the tail of it.
     Latency,
+    /// The error rate over time, with each change of the configuration and its reason.
+    Learning,
 }
 
 /// A format of pictures.
@@ -64,7 +67,7 @@ pub enum Tone {
 
 impl Kind {
     /// Every picture.
-    pub const ALL: [Kind; 3] = [Kind::Timeline, Kind::Goodput, Kind::Latency];
+    pub const ALL: [Kind; 4] = [Kind::Timeline, Kind::Goodput, Kind::Latency, Kind::Learning];
 
     /// Name in commands and file names.
     pub fn name(self) -> &'static str {
@@ -72,7 +75,13 @@ impl Kind {
             Kind::Timeline => "timeline",
             Kind::Goodput => "goodput",
             Kind::Latency => "latency",
+            Kind::Learning => "learning",
         }
+    }
+
+    /// Whether it has anything to show of a run that the others do not.
+    pub fn suits(self, run: &Run) -> bool {
+        self != Kind::Learning || run.changes.iter().any(Change::was_tried)
     }
 }
 
@@ -96,6 +105,7 @@ pub fn draw(kind: Kind, format: Format, tone: Tone, run: &Run) -> Vec<u8> {
         Kind::Timeline => timeline::draw(run, &theme),
         Kind::Goodput => goodput::draw(run, &theme),
         Kind::Latency => latency::draw(run, &theme),
+        Kind::Learning => learning::draw(run, &theme),
     };
     match format {
         Format::Svg => canvas.svg(),

@@ -27,6 +27,28 @@ pub struct Run {
     pub curves: Vec<Curve>,
     /// Successful requests over those made, where there were any.
     pub availability: Option<f64>,
+    /// Pushes and plans, in order of time.
+    pub changes: Vec<Change>,
+}
+
+/// A push, or a plan of the optimizer.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Change {
+    /// When it was pushed or planned.
+    pub at: f64,
+    /// The name of its last step.
+    pub state: String,
+    /// What it changes, and why.
+    pub reason: String,
+    /// Of one that stayed: when all nodes had it.
+    pub applied: Option<f64>,
+}
+
+impl Change {
+    /// Whether it is more than a plan that has found nothing.
+    pub(super) fn was_tried(&self) -> bool {
+        !matches!(self.state.as_str(), "" | "planning" | "kept")
+    }
 }
 
 /// A fault, its detection and its recovery.
@@ -89,14 +111,20 @@ impl Run {
             scenario.get("run").and_then(|run| run.get("warmup")).and_then(toml::Value::as_str);
         let warmup =
             written.and_then(|text| hms_scenario::parse_time(text).ok()).unwrap_or_default();
-        Ok(Run { warmup: warmup.as_secs_f64(), ..Run::from_tables(&|table| results.table(table))? })
+        let mut run = Run::from_tables(&|table| results.table(table))?;
+        run.warmup = warmup.as_secs_f64();
+        if results.has(Table::Changes) {
+            run.changes = changes(&results.table(Table::Changes)?);
+        }
+        Ok(run)
     }
 
     /// Takes the tables of a run that was not written.
     pub fn of(inputs: &Inputs, outcome: &Outcome) -> Run {
         let made = Run::from_tables(&|table| Ok(frame(table, inputs, outcome)));
         let made = made.expect("frames that were just made have their columns");
-        Run { warmup: inputs.scenario().run.warmup.as_secs_f64(), ..made }
+        let changes = changes(&frame(Table::Changes, inputs, outcome));
+        Run { warmup: inputs.scenario().run.warmup.as_secs_f64(), changes, ..made }
     }
 
     fn from_tables(
@@ -119,6 +147,7 @@ impl Run {
             intervals: intervals(&table(Table::Series)?),
             curves: curves(&table(Table::Latencies)?),
             availability: floats(&runs, "availability").pop().flatten(),
+            changes: Vec::new(),
         })
     }
 
@@ -191,6 +220,18 @@ fn faults(incidents: &DataFrame) -> Vec<Fault> {
         restore: restore[row],
     })
     .collect()
+}
+
+fn changes(table: &DataFrame) -> Vec<Change> {
+    let (times, applied) = (seconds(table, "time_ns"), floats(table, "applied_s"));
+    let rows = texts(table, "state").into_iter().zip(texts(table, "reason")).enumerate();
+    let change = |(row, (state, reason)): (usize, (String, String))| Change {
+        at: times[row].unwrap_or_default(),
+        state,
+        reason,
+        applied: applied[row],
+    };
+    rows.map(change).collect()
 }
 
 fn intervals(series: &DataFrame) -> Vec<Interval> {

@@ -1,12 +1,15 @@
 //! Converts rows of a run to polars frames, column by column, according to the schema.
 
 use hms_inputs::Inputs;
+use hms_machine::change::ChangeStep;
 use hms_machine::sort::SharedSort;
+use hms_machine::statistics::ratio;
 use hms_machine::{
     AlertSubject, BreakerState, CallOutcome, Cause, Component, Duration, Exit, Instant, Level,
     Record, ServiceId, StateSource, Whole,
 };
 use hms_scenario::model::{Run, Slo};
+use hms_trial::checkers::changes::Change;
 use hms_trial::{
     AlertRow, CauseKind, DetectionKind, Incident, LoadRecord, Outage, OutageCause, Outcome,
     SeriesRow, TraceKind, TraceRow,
@@ -152,6 +155,7 @@ pub fn frame(table: Table, inputs: &Inputs, outcome: &Outcome) -> DataFrame {
         Table::Slos => slos(run_id, &inputs.scenario().slos, &outcome.slos),
         Table::Outages => outages(run_id, &outcome.outages),
         Table::Alerts => alerts(run_id, inputs, &outcome.recorder.alerts),
+        Table::Changes => changes(run_id, inputs, outcome),
     }
 }
 
@@ -382,6 +386,46 @@ fn alerts(run_id: &str, inputs: &Inputs, rows: &[AlertRow]) -> DataFrame {
     frame.ids_maybe("agent", places().map(|(_, agent, _)| agent));
     frame.ids_maybe("host", places().map(|(_, _, host)| host));
     frame.texts("cause", rows.iter().map(|row| row.alert.cause.name()));
+    frame.finish()
+}
+
+fn changes(run_id: &str, inputs: &Inputs, outcome: &Outcome) -> DataFrame {
+    let rows = outcome.findings.changes.as_ref().map_or(&[][..], |changes| &changes.history);
+    let applied = |change: &Change| {
+        let finished = change.step(ChangeStep::Finished).filter(|_| change.reached > 0)?;
+        Some(change.step(ChangeStep::Promoted).unwrap_or(finished).0)
+    };
+
+    // The changes that stayed divide the run into periods.
+    let mut bounds: Vec<Instant> = rows.iter().filter_map(applied).collect();
+    bounds.shared_sort_by_key(|at| *at);
+    let warmed_up = Instant::ZERO + inputs.scenario().run.warmup;
+    let mut periods = vec![(0, 0); bounds.len() + 1];
+    for row in outcome.recorder.series.iter().filter(|row| row.at > warmed_up) {
+        let (failed, ended) = &mut periods[bounds.partition_point(|bound| *bound < row.at)];
+        *failed += row.requests.failed;
+        *ended += row.requests.ended();
+    }
+    let error_rates = |later: usize| {
+        let (bounds, periods) = (&bounds, &periods);
+        rows.iter().map(move |change| {
+            let at = applied(change)?;
+            let (failed, ended) = periods[bounds.partition_point(|bound| *bound < at) + later];
+            ratio(failed as f64, ended as f64)
+        })
+    };
+
+    let mut frame = FrameBuilder::new(Table::Changes, rows.len());
+    frame.same_text("run_id", run_id);
+    frame.integers("time_ns", rows.iter().map(|row| row.at.as_nanos()));
+    frame.floats("time_s", rows.iter().map(|row| row.at.as_secs_f64()));
+    frame.ids("change", rows.iter().map(|row| row.id.0));
+    frame.texts("name", rows.iter().map(|row| row.name.as_str()));
+    frame.texts_maybe("state", rows.iter().map(|row| Some(row.steps.last()?.1.step.name())));
+    frame.texts("reason", rows.iter().map(Change::reason));
+    frame.floats_maybe("applied_s", rows.iter().map(|row| Some(applied(row)?.as_secs_f64())));
+    frame.floats_maybe("error_rate_before", error_rates(0));
+    frame.floats_maybe("error_rate_after", error_rates(1));
     frame.finish()
 }
 

@@ -9,7 +9,7 @@
 //! files/             what the scenario refers to
 //! chunks.bin         rolling hash after every 4,096 events, u64 little endian
 //! runs.parquet  loads.parquet  latencies.parquet  incidents.parquet  series.parquet  events.parquet
-//! reasons.parquet  slos.parquet  outages.parquet  alerts.parquet
+//! reasons.parquet  slos.parquet  outages.parquet  alerts.parquet  changes.parquet
 //! ```
 //!
 //! **Contract.** A folder is written under a temporary name beside its place and renamed when it is

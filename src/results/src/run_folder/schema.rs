@@ -35,6 +35,8 @@ pub enum Table {
     Outages,
     /// The alerts that nodes have sent to their receivers.
     Alerts,
+    /// The changes of configuration, and the plans of the optimizer.
+    Changes,
 }
 
 /// Type of a column's values.
@@ -348,9 +350,23 @@ const ALERTS: &[ColumnDefinition] = columns! {
     "cause" Text "" always "What seems to be wrong.";
 };
 
+const CHANGES: &[ColumnDefinition] = columns! {
+    "run_id" Text "" always "The run.";
+    "time_ns" Integer "ns" always "When it was pushed or planned.";
+    "time_s" Float "s" always "The same in seconds.";
+    "change" Id "" always "Its number in the table of events.";
+    "name" Text "" always "The name of the push, or `optimizer`.";
+    "state" Text "" maybe "Its last step, such as kept, refused, finished or rolled back.";
+    "reason" Text "" always "What it changes and why, or why a plan changes nothing.";
+    "applied_s" Float "s" maybe "Of a change that stayed: when all nodes had it.";
+    "error_rate_before" Float "" maybe "Of such a change: the share of failed requests since the \
+        one before it, or since the warm-up.";
+    "error_rate_after" Float "" maybe "The same until the next one, or until the end.";
+};
+
 impl Table {
     /// Every table, in the order in which they are written.
-    pub const ALL: [Table; 10] = [
+    pub const ALL: [Table; 11] = [
         Table::Runs,
         Table::Loads,
         Table::Latencies,
@@ -361,6 +377,7 @@ impl Table {
         Table::Slos,
         Table::Outages,
         Table::Alerts,
+        Table::Changes,
     ];
 
     /// Name in commands, metadata and file names.
@@ -376,6 +393,7 @@ impl Table {
             Table::Slos => "slos",
             Table::Outages => "outages",
             Table::Alerts => "alerts",
+            Table::Changes => "changes",
         }
     }
 
@@ -418,6 +436,10 @@ impl Table {
                 "One row per outage: a period after the warm-up in which more client requests \
                  failed than usual, whatever the cause."
             }
+            Table::Changes => {
+                "One row per push, and per plan of the optimizer. With the series it makes the \
+                 learning curve."
+            }
             Table::Alerts => {
                 "One row each time that a node tells a receiver of an alert or of its end. Several \
                  nodes may report one fault."
@@ -441,7 +463,7 @@ impl Table {
             Table::Reasons => &["run_id", "subject", "service", "reason"],
             Table::Slos => &["run_id"],
             Table::Outages => &["run_id", "start_ns"],
-            Table::Alerts => &["run_id", "time_ns"],
+            Table::Alerts | Table::Changes => &["run_id", "time_ns"],
         }
     }
 
@@ -467,6 +489,7 @@ impl Table {
             Table::Slos => SLOS.to_vec(),
             Table::Outages => OUTAGES.to_vec(),
             Table::Alerts => ALERTS.to_vec(),
+            Table::Changes => CHANGES.to_vec(),
         }
     }
 

@@ -17,6 +17,7 @@ use hms_machine::{
 use crate::beliefs::peers::{Peers, Standing};
 use crate::configuration::Configuration;
 use crate::document;
+use crate::optimizer::{CpuBudget, Diary};
 use crate::rollout::{OpenRequests, Restarts, Status, Store};
 pub(crate) use leader::Leader;
 
@@ -37,6 +38,10 @@ pub(crate) struct Changes {
     pub(crate) intact: SortedSet<AgentId>,
     samples: Vec<(ServiceId, f32)>,
     clients: OpenRequests,
+    /// `None` while the optimizer is off.
+    pub(crate) diary: Option<Diary>,
+    /// It outlasts the terms in which this node leads.
+    pub(crate) planning_cpu: CpuBudget,
     pub(crate) leader: Option<Leader>,
 }
 
@@ -46,6 +51,8 @@ impl Changes {
         node: NodeId,
         installed: &Arc<Configuration>,
         records: &[Vec<u8>],
+        directory: &Directory,
+        now: Instant,
     ) -> Option<Box<Self>> {
         installed.rollout.enabled.then(|| {
             Box::new(Changes {
@@ -60,6 +67,8 @@ impl Changes {
                 intact: SortedSet::new(),
                 samples: Vec::new(),
                 clients: OpenRequests::default(),
+                diary: installed.optimizer.enabled.then(|| Diary::new(node, directory, now)),
+                planning_cpu: CpuBudget::new(now),
                 leader: None,
             })
         })
@@ -116,6 +125,8 @@ impl Changes {
 
     /// The response to a poll of the leader.
     pub(crate) fn status(&mut self, asked: Instant, now: Instant) -> Status {
+        let losses = self.clients.take(now);
+        self.diary.iter_mut().for_each(|diary| diary.count(losses, now));
         Status {
             asked,
             serial: self.store.serial,
@@ -123,7 +134,7 @@ impl Changes {
             is_settled: self.restarts.is_settled(),
             failure: self.restarts.failure(),
             samples: std::mem::take(&mut self.samples),
-            losses: self.clients.take(now),
+            losses,
         }
     }
 
@@ -147,6 +158,7 @@ impl Changes {
         let restarts = is_baseline || old.release_of(id) != new.release_of(id);
         self.restarts.begin(if restarts { agents } else { &[] }, now);
         self.samples.clear();
+        self.diary.iter_mut().for_each(|diary| diary.forget_traffic(now));
         Some(is_other)
     }
 

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use hms_machine::change::Instruction;
+use hms_machine::planning::Plan;
 use hms_machine::{AgentId, Component, Input, NodeId, Probe, ServiceId, StateSource};
 
 use super::message::StackMessage;
@@ -21,8 +22,19 @@ impl Node {
     pub(super) fn observe_for_changes(&mut self, input: &Input<StackMessage>, cx: &mut Cx<'_>) {
         let Some(changes) = &mut self.changes else { return };
         changes.observe(input, &self.directory, cx.now);
+        if let Some(diary) = &mut changes.diary {
+            diary.input(input, self.deadlines.first(), &self.directory, cx.now);
+        }
         if matches!(input, Input::Booted) {
             self.apply_version(cx);
+        }
+    }
+
+    /// Shows the effects of an input, which begin at `first`, to the diary.
+    pub(super) fn note_effects(&mut self, first: usize, cx: &Cx<'_>) {
+        let Some(diary) = self.changes.as_mut().and_then(|own| own.diary.as_mut()) else { return };
+        for effect in &cx.effects()[first..] {
+            diary.effect(effect, |host| self.peers.incarnation(host), &self.directory, cx.now);
         }
     }
 
@@ -59,6 +71,15 @@ impl Node {
             RolloutMessage::Poll(asked) => {
                 cx.send(from, RolloutMessage::Status(changes.status(asked, cx.now)).into())
             }
+            RolloutMessage::Inquiry => {
+                let Some(diary) = &changes.diary else { return };
+                let evidence = diary.evidence(&self.directory, cx.now);
+                cx.send(from, RolloutMessage::Evidence(evidence).into());
+            }
+            RolloutMessage::Evidence(evidence) => {
+                let Some(leader) = &mut changes.leader else { return };
+                leader.handle_evidence(from, evidence);
+            }
         }
     }
 
@@ -92,20 +113,42 @@ impl Node {
                 }
             }
         }
-        let now = cx.now;
-        if let Some(leader) = leader_of(&mut self.changes).filter(|one| one.deadline() <= now) {
-            let optimizer = &self.configuration.optimizer;
+        self.poll_as_leader(cx);
+    }
+
+    fn poll_as_leader(&mut self, cx: &mut Cx<'_>) {
+        let (Some(changes), now) = (&mut self.changes, cx.now) else { return };
+        let Some(leader) = changes.leader.as_mut().filter(|one| one.deadline() <= now) else {
+            return;
+        };
+
+        let optimizer = &self.configuration.optimizer;
+        if optimizer.enabled {
             let reports = self.measured.as_ref().map(|measured| &measured.reports);
+            let measure = || reports?.conditions(&self.directory, optimizer.window, now);
             let mut services = (0..self.directory.services.len()).map(ServiceId::from_index);
             let has_outage = services.any(|service| !self.peers.has_ready(service));
-            leader.poll(
-                optimizer,
-                has_outage,
-                || reports?.conditions(&self.directory, optimizer.window, now),
-                cx,
-            );
-            self.control(None, cx);
+            leader.plan(optimizer, has_outage, measure, &mut changes.planning_cpu, cx);
         }
+        leader.poll(optimizer, cx);
+        self.control(None, cx);
+    }
+
+    /// Takes the planner's answer. Its CPU time counts even if this node leads no more.
+    pub(super) fn follow_plan(&mut self, plan: &Plan, cx: &mut Cx<'_>) {
+        let fleet = self.fleet();
+        let Some(changes) = &mut self.changes else { return };
+        changes.planning_cpu.settle(plan.proposal.change, plan.cpu);
+        if let Some(leader) = &mut changes.leader {
+            leader.take_plan(plan, &self.configuration, &fleet, cx);
+        }
+        self.control(None, cx);
+    }
+
+    fn fleet(&self) -> Fleet {
+        let is_up = |host| self.cluster.is_up(host, &self.peers);
+        let returns = |agent| may_return(agent, self.configuration.supervision(), &self.directory);
+        Fleet::new(&self.peers, &self.assignments, is_up, returns)
     }
 
     fn drain_for_change(&mut self, agent: AgentId, is_overdue: bool, cx: &mut Cx<'_>) {
@@ -142,11 +185,9 @@ impl Node {
 
     /// Lets the leader take an instruction and go on, and proposes its store.
     pub(super) fn control(&mut self, instruction: Option<&Instruction>, cx: &mut Cx<'_>) {
-        let Some(leader) = leader_of(&mut self.changes) else { return };
+        let fleet = leader_of(&mut self.changes).is_some().then(|| self.fleet());
+        let (Some(fleet), Some(leader)) = (fleet, leader_of(&mut self.changes)) else { return };
         cx.charge(Component::Supervisor);
-        let is_up = |host| self.cluster.is_up(host, &self.peers);
-        let returns = |agent| may_return(agent, self.configuration.supervision(), &self.directory);
-        let fleet = Fleet::new(&self.peers, &self.assignments, is_up, returns);
         if let Some(instruction) = instruction {
             leader.instruct(instruction, &self.configuration, &fleet, cx);
         }

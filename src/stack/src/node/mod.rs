@@ -62,6 +62,7 @@ mod statement;
 use std::sync::Arc;
 
 use hms_machine::change::Instruction;
+use hms_machine::planning::{Briefing, Plan};
 use hms_machine::{
     AgentId, Boot, Component, Context, Directory, Input, Instant, Machine, NodeId, Record,
     StackFault,
@@ -172,7 +173,7 @@ impl Machine for Node {
             cluster: Cluster::new(node, leadership),
             coordination,
             leases: Leases::new(directory.leases().values().copied(), now),
-            changes: Changes::new(node, &configuration, &records),
+            changes: Changes::new(node, &configuration, &records, &directory, now),
             calls: Callers::new(&configuration, &directory, node, now),
             requests: Requests::default(),
             endpoints: configuration
@@ -257,6 +258,15 @@ impl Machine for Node {
         self.update_deadlines();
     }
 
+    fn briefing(&self) -> Option<&Briefing> {
+        self.changes.as_ref()?.leader.as_ref()?.briefing()
+    }
+
+    fn take_plan(&mut self, plan: &Plan, cx: &mut Cx<'_>) {
+        self.follow_plan(plan, cx);
+        self.update_deadlines();
+    }
+
     fn release(&self) -> u32 {
         self.changes.as_deref().map_or(0, Changes::release)
     }
@@ -327,6 +337,7 @@ impl Node {
         }
         if let Some(first) = counted {
             self.count_effects(first, cx);
+            self.note_effects(first, cx);
         }
     }
 

@@ -1,6 +1,7 @@
 //! Messages between the leader and the nodes about the configuration.
 
 use hms_machine::change::{ChangeId, Losses};
+use hms_machine::planning::Evidence;
 use hms_machine::{Bytes, Instant, ServiceId};
 use serde::{Deserialize, Serialize};
 
@@ -18,6 +19,10 @@ pub enum RolloutMessage {
     Poll(Instant),
     /// The answer.
     Status(Status),
+    /// From the leader, before a plan: asks what the node has seen.
+    Inquiry,
+    /// The answer.
+    Evidence(Evidence),
 }
 
 /// What a node reports to the leader.
@@ -46,6 +51,13 @@ impl RolloutMessage {
         Bytes(match self {
             RolloutMessage::Store { data, .. } => 8 + data.len(),
             RolloutMessage::Poll(_) => 9,
+            RolloutMessage::Inquiry => 1,
+            RolloutMessage::Evidence(evidence) => {
+                let Evidence { sightings, traffic, start_times, work_times, replicas } = evidence;
+                let seconds: usize = traffic.iter().map(|(_, seconds)| seconds.len()).sum();
+                let times = start_times.len() + work_times.len();
+                8 + 16 * sightings.len() + 3 * seconds + 8 * times + 2 * replicas.len()
+            }
             RolloutMessage::Status(status) => {
                 48 + 5 * status.samples.len() + status.failure.as_ref().map_or(0, String::len)
             }

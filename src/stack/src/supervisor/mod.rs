@@ -187,6 +187,8 @@ pub(crate) struct Supervision<'a> {
     pub(crate) latency_ratio: f64,
     /// `checks.exhaustion_share`.
     pub(crate) exhaustion_share: f64,
+    /// Whether some hangs are waited out for longer, so that the optimizer learns their length.
+    pub(crate) explores: bool,
 }
 
 impl Supervision<'_> {

@@ -2,11 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use hms_machine::change::Notice;
-use hms_sim::kernel::RunError;
+use hms_machine::Machine;
+use hms_machine::change::{ChangeStep, Notice};
+use hms_sim::kernel::{Limits, RunError};
 use hms_trial::checkers::changes::Adaptation;
-use hms_trial::planner::{Twin, search};
-use hms_trial::{ObjectiveKind, Outcome, Trial};
+use hms_trial::planner::{ByEvents, Meter, plan};
+use hms_trial::{ObjectiveKind, Outcome, Trial, stepping};
 
 use super::figures::Figure;
 use super::reading::Reading;
@@ -73,7 +74,7 @@ pub(super) struct Optimized {
 
 impl Optimized {
     /// Runs the stack without the optimizer on the same seed, which no twin has, and times the
-    /// first plan.
+    /// first plan that has found something.
     pub(super) fn measure(
         trial: &Trial,
         outcome: &Outcome,
@@ -116,18 +117,40 @@ impl Optimized {
 
 /// The share of a plan's time that is not spent in runs of the twin.
 fn engine_share(trial: &Trial, outcome: &Outcome) -> Option<f64> {
-    let request = outcome.recorder.notices.iter().find_map(|row| match &row.notice {
-        Notice::Plan(request) if request.conditions.client_loss > 0.0 => Some(request),
+    let history = &outcome.findings.changes.as_ref()?.history;
+    let advised = history.iter().find(|change| change.step(ChangeStep::Advised).is_some())?;
+    let (row, request) = outcome.recorder.notices.iter().find_map(|row| match &row.notice {
+        Notice::Plan(request) if request.change == advised.id => Some((row, request)),
         _ => None,
     })?;
-    let twin = Twin::new(&trial.scenario, request, trial.stack.optimizer.horizon);
+
+    // Only the leader has the evidence, and only while it waits for the plan.
+    let mut simulation = trial.simulation();
+    let until = row.at + hms_machine::Duration::from_millis(1);
+    stepping::run(&mut simulation, &Limits { until, ..trial.limits() }).ok()?;
+    let briefing = simulation.model.machine(row.node)?.briefing()?;
+
     let began = Instant::now();
-    let mut simulating = Duration::ZERO;
-    search(&trial.stack, request, trial.seed, &mut |candidate, seed| {
-        let began = Instant::now();
-        let losses = twin.losses(candidate, seed);
-        simulating += began.elapsed();
-        losses
-    });
-    Some(1.0 - simulating.div_duration_f64(began.elapsed()))
+    let mut watch = Stopwatch { last_mark: began, simulating: Duration::ZERO };
+    plan(&trial.scenario, &trial.stack, request, briefing, trial.seed, &mut watch);
+    Some(1.0 - watch.simulating.div_duration_f64(began.elapsed()))
+}
+
+/// Adds up the time of a twin's runs.
+struct Stopwatch {
+    last_mark: Instant,
+    simulating: Duration,
+}
+
+impl Meter for Stopwatch {
+    fn cpu(&self, events: u64) -> hms_machine::Duration {
+        ByEvents.cpu(events)
+    }
+
+    fn mark(&mut self, begins: bool) {
+        if !begins {
+            self.simulating += self.last_mark.elapsed();
+        }
+        self.last_mark = Instant::now();
+    }
 }

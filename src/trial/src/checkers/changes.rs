@@ -12,10 +12,9 @@ use hms_machine::change::{ChangeId, ChangeRecord, ChangeStep, Document, Notice, 
 use hms_machine::sort::SharedSort;
 use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, Instant, NodeId};
-use hms_scenario::model::{ChangeFault, FaultKind, Flaw};
-use hms_sim::faults::{ScheduledFault, Victims};
-use hms_sim::world::{NoticeRow, SeriesRow, TraceKind, World};
-use hms_stack::Node;
+use hms_scenario::model::{ChangeFault, FaultKind, Flaw, Scenario};
+use hms_sim::faults::{Schedule, ScheduledFault, Victims};
+use hms_sim::world::{NoticeRow, Recorder, SeriesRow, TraceKind, TraceRow};
 
 /// A rollback that has not succeeded is not judged if it began this shortly before the end of the
 /// run.
@@ -90,6 +89,12 @@ impl Change {
             .map(|(at, _, text)| (*at, text.as_str()))
     }
 
+    /// Why it was made, or why a plan changed nothing; for a push, what it changes.
+    pub fn reason(&self) -> &str {
+        let steps = [ChangeStep::Advised, ChangeStep::Kept, ChangeStep::Validated];
+        steps.into_iter().find_map(|step| self.step(step)).map_or("", |(_, text)| text)
+    }
+
     /// When it ended.
     pub fn end(&self) -> Option<Instant> {
         self.steps.iter().find(|(_, record, _)| record.step.is_last()).map(|(at, ..)| *at)
@@ -155,24 +160,45 @@ fn tally(answers: impl Iterator<Item = bool>) -> (usize, usize) {
 /// The versions that each node has applied, in order.
 type Applied<'a> = SortedMap<NodeId, Vec<(Instant, u64, &'a Document)>>;
 
-/// Judges the changes of a world that has run to its end. `unchanged` gives the series of the same
+/// A run that has ended, simulated or live.
+pub(crate) struct Ended<'a> {
+    pub(crate) scenario: &'a Scenario,
+    pub(crate) schedule: &'a Schedule,
+    pub(crate) recorder: &'a Recorder,
+    /// The release of each process, with its host.
+    pub(crate) releases: Vec<(NodeId, u32)>,
+    /// Whether a node is neither down nor paused.
+    pub(crate) works: &'a dyn Fn(NodeId) -> bool,
+}
+
+/// Whether the trace of a run leaves a node neither down nor paused.
+pub(crate) fn works_at_end(node: NodeId, trace: &[TraceRow]) -> bool {
+    let state = |row: &TraceRow| match row.kind {
+        TraceKind::NodeUp(one) | TraceKind::NodeResumed(one) if one == node => Some(true),
+        TraceKind::NodeDown(one) | TraceKind::NodePaused(one) if one == node => Some(false),
+        _ => None,
+    };
+    trace.iter().rev().find_map(state).unwrap_or(true)
+}
+
+/// Judges the changes of a run. `unchanged` gives the series of the same
 /// run without changes, up to a time.
-pub(crate) fn check(world: &World<Node>, unchanged: &dyn Fn(Instant) -> Vec<SeriesRow>) -> Changes {
+pub(crate) fn check(run: &Ended<'_>, unchanged: &dyn Fn(Instant) -> Vec<SeriesRow>) -> Changes {
     let mut applied = Applied::new();
-    for NoticeRow { at, node, notice } in &world.recorder.notices {
+    for NoticeRow { at, node, notice } in &run.recorder.notices {
         if let Notice::Applied { version, document } = notice {
             applied.entry(*node).or_default().push((*at, *version, document));
         }
     }
-    let mut history = history(world);
-    history.iter_mut().for_each(|change| follow(change, &applied, world));
-    let latencies = latencies(&applied, world);
-    let reachable = latencies.iter().filter(|(at, hosts, _)| is_reachable(*hosts, *at, world));
+    let mut history = history(run);
+    history.iter_mut().for_each(|change| follow(change, &applied, run));
+    let latencies = latencies(&applied, run);
+    let reachable = latencies.iter().filter(|(at, hosts, _)| is_reachable(*hosts, *at, run));
     Changes {
         reachable_latencies: reachable.map(|(_, _, seconds)| *seconds).collect(),
         latencies: latencies.iter().map(|(_, _, seconds)| *seconds).collect(),
-        failures: failures(&history, &world.recorder.series, unchanged),
-        adaptations: adaptations(&history, &world.recorder.notices),
+        failures: failures(&history, &run.recorder.series, unchanged),
+        adaptations: adaptations(&history, &run.recorder.notices),
         blame: blame(&history, &applied),
         history,
     }
@@ -206,7 +232,7 @@ fn blame(history: &[Change], applied: &Applied<'_>) -> BTreeMap<String, (Setting
     blame
 }
 
-fn history(world: &World<Node>) -> Vec<Change> {
+fn history(run: &Ended<'_>) -> Vec<Change> {
     let new = |id, name: &str, flaw, at| Change {
         id,
         name: name.to_owned(),
@@ -216,12 +242,12 @@ fn history(world: &World<Node>) -> Vec<Change> {
         reached: 0,
         is_restored: None,
     };
-    let pushes = world.schedule.faults.iter().filter(|fault| fault.start < Instant::MAX);
+    let pushes = run.schedule.faults.iter().filter(|fault| fault.start < Instant::MAX);
     let pushes = pushes.filter_map(|fault| {
         Some(new(ChangeId(fault.id.0), &fault.name, fault.kind.push()?.flaw, fault.start))
     });
     let mut changes: SortedMap<_, _> = pushes.map(|change| (change.id, change)).collect();
-    for row in &world.recorder.notices {
+    for row in &run.recorder.notices {
         if let Notice::Step(record, text) = &row.notice {
             let change = changes
                 .entry(record.change)
@@ -235,7 +261,7 @@ fn history(world: &World<Node>) -> Vec<Change> {
 }
 
 /// Finds the nodes that had a change, and whether a rollback restored them.
-fn follow(change: &mut Change, applied: &Applied<'_>, world: &World<Node>) {
+fn follow(change: &mut Change, applied: &Applied<'_>, run: &Ended<'_>) {
     let mut records = change.steps.iter().map(|(_, record, _)| record);
     let Some(record) = records
         .find(|record| matches!(record.step, ChangeStep::Committed | ChangeStep::RollingBack))
@@ -255,18 +281,17 @@ fn follow(change: &mut Change, applied: &Applied<'_>, world: &World<Node>) {
     let is_restored = change.end().is_some()
         && documents(version + 1).all(|document| Some(document) == documents(version - 1).next())
         && reached.iter().all(|(node, rows)| {
-            !world.works(**node) || rows.last().is_some_and(|row| row.1 != version)
+            !(run.works)(**node) || rows.last().is_some_and(|row| row.1 != version)
         })
-        && world.releases().all(|(node, release)| {
-            !world.works(node) || Some(&Setting::Integer(release.into())) != bad
+        && run.releases.iter().all(|&(node, release)| {
+            !(run.works)(node) || Some(&Setting::Integer(release.into())) != bad
         });
-    let had_time =
-        began.saturating_add(ROLLBACK_TIME) <= Instant::ZERO + world.scenario.run.duration;
+    let had_time = began.saturating_add(ROLLBACK_TIME) <= Instant::ZERO + run.scenario.run.duration;
     change.is_restored = (is_restored || had_time).then_some(is_restored);
 }
 
 /// Whether the faults of a run let two nodes exchange configurations in the second after `at`.
-fn is_reachable(hosts: [NodeId; 2], at: Instant, world: &World<Node>) -> bool {
+fn is_reachable(hosts: [NodeId; 2], at: Instant, run: &Ended<'_>) -> bool {
     let until = at.saturating_add(Duration::from_secs(1));
     let hinders = |fault: &ScheduledFault| {
         let stops = matches!(
@@ -281,16 +306,16 @@ fn is_reachable(hosts: [NodeId; 2], at: Instant, world: &World<Node>) -> bool {
         };
         stops && affects && fault.start < until && fault.end.is_none_or(|end| end > at)
     };
-    !world.schedule.faults.iter().any(hinders)
-        && !super::consensus::separated(&world.scenario, &world.schedule, hosts, at, until)
+    !run.schedule.faults.iter().any(hinders)
+        && !super::consensus::separated(run.scenario, run.schedule, hosts, at, until)
 }
 
 /// For each commit and node: the time of the commit, the leader and the node, and the seconds until
 /// the node had the version. Nodes that are down at the commit are left out, and so are versions
 /// that a node skipped.
-fn latencies(applied: &Applied<'_>, world: &World<Node>) -> Vec<(Instant, [NodeId; 2], f64)> {
+fn latencies(applied: &Applied<'_>, run: &Ended<'_>) -> Vec<(Instant, [NodeId; 2], f64)> {
     let mut power: SortedMap<NodeId, Vec<(Instant, bool)>> = SortedMap::new();
-    for row in &world.recorder.trace {
+    for row in &run.recorder.trace {
         if let TraceKind::NodeUp(node) | TraceKind::NodeDown(node) = row.kind {
             power.entry(node).or_default().push((row.at, row.kind == TraceKind::NodeUp(node)));
         }
@@ -298,7 +323,7 @@ fn latencies(applied: &Applied<'_>, world: &World<Node>) -> Vec<(Instant, [NodeI
     let latency = |at: Instant, (node, version): &(NodeId, u64)| {
         let power = power.get(node).map_or(&[][..], Vec::as_slice);
         let (past, future) = power.split_at(power.partition_point(|row| row.0 <= at));
-        let until = future.first().map_or(Instant::ZERO + world.scenario.run.duration, |row| row.0);
+        let until = future.first().map_or(Instant::ZERO + run.scenario.run.duration, |row| row.0);
         let taken = applied.get(node)?.iter().find(|row| row.1 >= *version);
         let counts =
             past.last().is_none_or(|row| row.1) && taken.is_none_or(|row| row.1 == *version);
@@ -306,7 +331,7 @@ fn latencies(applied: &Applied<'_>, world: &World<Node>) -> Vec<(Instant, [NodeI
             .then(|| taken.map_or(until, |row| row.0.min(until)).saturating_since(at).as_secs_f64())
     };
     let mut all = Vec::new();
-    for row in &world.recorder.notices {
+    for row in &run.recorder.notices {
         if let Notice::Committed(orders) = &row.notice {
             let of = |order: &(NodeId, u64)| {
                 Some((row.at, [row.node, order.0], latency(row.at, order)?))

@@ -27,6 +27,7 @@ mod hangs;
 mod healing;
 mod incidents;
 mod leaks;
+mod learning;
 mod leases;
 mod lower_bound;
 mod mechanisms;

@@ -9,7 +9,6 @@ use hms_rollout::{Stage, Wave};
 
 use super::{Controller, Phase, Strategy};
 use crate::rollout::RolloutConfiguration;
-use crate::rollout::clients::worse;
 use crate::rollout::fleet::Fleet;
 use crate::rollout::orders::Orders;
 use crate::rollout::store::{Latest, Progress, Store};
@@ -128,10 +127,9 @@ impl Controller {
 
     /// A pause must not prolong harm that nothing else would notice.
     pub(super) fn objection_in_pause(&self, now: Instant) -> Option<(Objection, String)> {
-        let RolloutConfiguration { host_wait, patience, loss, .. } = self.configuration;
+        let RolloutConfiguration { host_wait, patience, .. } = self.configuration;
         if matches!(self.phase, Phase::Passed | Phase::Spreading)
-            && let Some(why) =
-                worse(self.before, self.recent.iter().map(|(_, losses)| *losses).sum(), loss)
+            && let Some(why) = self.harm(self.recent.iter().map(|(_, losses)| *losses).sum())
         {
             return Some((Objection::Worse, format!("during a pause {why}")));
         }

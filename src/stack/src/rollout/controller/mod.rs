@@ -100,6 +100,8 @@ pub(crate) struct Controller {
     recent: VecDeque<(Instant, Losses)>,
     /// The failures of clients before the nodes outside the waves changed.
     before: Losses,
+    /// What faults are known to cost clients within one `watch`, without the change.
+    expected: Losses,
     /// Notices, each with the serial number that has to be committed first.
     notices: VecDeque<(u64, Notice)>,
 }
@@ -126,6 +128,7 @@ impl Controller {
             strategy: Strategy::configured(&configuration),
             recent: VecDeque::new(),
             before: Losses::default(),
+            expected: Losses::default(),
             notices: VecDeque::new(),
         };
         if let Some(latest) = controller.store.latest.clone().filter(|latest| !latest.is_over) {
@@ -186,6 +189,24 @@ impl Controller {
             self.notify((change, version), ChangeStep::Paced, None, why);
         }
         self.phase = Phase::Validated { change, edited };
+        self.expected = Losses::default();
+    }
+
+    /// Tells what recurring faults cost clients within one `watch`. The change that was just pushed
+    /// is not blamed for as much.
+    pub(crate) fn expect(&mut self, losses: Losses) {
+        self.expected = losses;
+    }
+
+    /// Says how much worse clients do with the change, if they clearly do.
+    fn harm(&self, losses: Losses) -> Option<String> {
+        let tolerated = self.configuration.loss;
+        // A fault may come at the beginning of the watch.
+        let whole_watch =
+            Losses { requests: losses.requests.max(self.expected.requests), ..losses };
+        let is_expected =
+            self.expected.lost > 0 && worse(self.expected, whole_watch, tolerated).is_none();
+        worse(self.before, losses, tolerated).filter(|_| !is_expected)
     }
 
     fn take_up(&mut self, change: ChangeId, edited: History, fleet: &Fleet, now: Instant) {
@@ -319,7 +340,7 @@ impl Controller {
 
     /// Goes on as far as possible.
     pub(crate) fn advance(&mut self, fleet: &Fleet, now: Instant) {
-        let RolloutConfiguration { watch, loss, abreast, confirmation, .. } = self.configuration;
+        let RolloutConfiguration { watch, abreast, confirmation, .. } = self.configuration;
         self.recent.retain(|(at, _)| now.saturating_since(*at) <= watch);
         self.wait_for_hosts(fleet, now);
         if self.is_paused {
@@ -360,7 +381,7 @@ impl Controller {
                     self.roll_back((Objection::Rehearsal, String::new()), now);
                 }
             }
-            Phase::Watching { until, losses } => match worse(self.before, *losses, loss) {
+            Phase::Watching { until, losses } => match self.harm(*losses) {
                 Some(why) => {
                     self.roll_back((Objection::Worse, format!("after promotion {why}")), now)
                 }

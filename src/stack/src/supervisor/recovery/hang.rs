@@ -7,11 +7,15 @@
 //! If a host is spare and the wait is long enough, a replacement starts there meanwhile, and
 //! whichever process works first serves. If a whole service hangs, its first replicas are restarted
 //! while the others are kept, for the same reason.
+//!
+//! A restart hides how long a stall would have lasted. For the optimizer to learn that, some hangs
+//! get a [longer wait](Exploration).
 
 use hms_machine::{AgentId, Cause, Duration, Instant, Rung};
 
 use super::turn::Turn;
 use crate::beliefs::peers::Standing;
+use crate::optimizer::INCIDENTS_MIN;
 use crate::supervisor::cost::Loss;
 use crate::supervisor::lifecycle::State;
 use crate::supervisor::triage::RECHECK_INTERVAL;
@@ -20,6 +24,32 @@ use crate::supervisor::triage::RECHECK_INTERVAL;
 const ORDER_TIME: Duration = Duration::from_secs(1);
 /// A replica waits for the restart of another one for at most so many start-up times.
 const TURN_STARTS: u64 = 2;
+/// At most one in so many hangs on a host gets a longer wait in vain.
+const HANGS_PER_LONG_WAIT: u32 = 8;
+
+/// The budget of a host for longer waits. Such a wait lasts as long as a restart would, since no
+/// longer one can pay. If the process returns, it has cost nothing, and the next hang gets one too.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Exploration {
+    /// The hangs that come before the next longer wait.
+    hangs_to_go: u32,
+}
+
+impl Default for Exploration {
+    /// The first longer wait comes with the hang that makes a pattern, in time for the first plan.
+    fn default() -> Self {
+        Exploration { hangs_to_go: INCIDENTS_MIN as u32 - 1 }
+    }
+}
+
+impl Exploration {
+    /// Counts a hang. True if it gets a longer wait.
+    fn takes_turn(&mut self) -> bool {
+        let is_due = self.hangs_to_go == 0;
+        self.hangs_to_go = if is_due { HANGS_PER_LONG_WAIT } else { self.hangs_to_go } - 1;
+        is_due
+    }
+}
 
 /// The part of a hung replica while its whole service hangs and others are restarted first.
 #[derive(Clone, Copy, Debug, Default)]
@@ -63,7 +93,12 @@ impl<M> Turn<'_, '_, M> {
     /// Begins to wait for a ready process that does not respond.
     pub(super) fn wait_for_hang(&mut self) {
         let start = self.restart_cost().time();
-        let wait = self.hang_wait().max(self.time_to_spare());
+        let mut wait = self.hang_wait().max(self.time_to_spare());
+        let may_explore = self.situation.configuration.explores && self.keeps_hung();
+        self.replica.is_explored = may_explore && self.shared.exploration.takes_turn();
+        if self.replica.is_explored {
+            wait = wait.max(start);
+        }
 
         // A replacement is a move, so it waits like any other. It must neither take over while
         // waiting is cheaper, nor begin later than a restart would.
@@ -165,6 +200,9 @@ impl<M> Turn<'_, '_, M> {
 
     /// The hung process has responded.
     pub(super) fn resume(&mut self) {
+        if std::mem::take(&mut self.replica.is_explored) {
+            self.shared.exploration.hangs_to_go = 0;
+        }
         if let Some(probes) = &mut self.replica.probes {
             probes.forget_failures();
         }

@@ -30,7 +30,7 @@ use super::probes::Probes;
 use super::starts::Starts;
 use super::triage::Triage;
 use crate::collections::VecMap;
-use hang::Reserve;
+use hang::{Exploration, Reserve};
 pub(crate) use situation::Situation;
 use turn::Turn;
 
@@ -58,6 +58,8 @@ struct Replica {
     /// Whether its process is the one with which the cluster was set up.
     is_first_process: bool,
     reserve: Reserve,
+    /// Whether its latest hang got a longer wait.
+    is_explored: bool,
     holds: Holds,
     /// Why the guard refused last, so that each reason is recorded once.
     refused: Option<Discriminant<Refusal>>,
@@ -90,6 +92,7 @@ struct Shared {
     scripted: SortedMap<AgentId, Scripted>,
     guard: Guard,
     gate: Starts,
+    exploration: Exploration,
     /// How often each replica has been isolated here.
     isolations: SortedMap<AgentId, u32>,
     /// Since when the disk is not only slow, but fails or stalls.
@@ -297,6 +300,7 @@ impl Recovery {
                 source,
                 is_first_process,
                 reserve: Reserve::default(),
+                is_explored: false,
                 holds: Holds { is_standby, ..Holds::default() },
                 refused: None,
             };

@@ -1,18 +1,18 @@
 //! Changes of configuration on the leader: connects the controller and the optimizer with the log,
 //! the nodes and the operator.
 
-use hms_machine::change::{
-    ChangeId, ChangeStep, Conditions, Document, Edit, Instruction, Notice, PlanRequest, Proposal,
-    Push,
-};
+mod plans;
+
+use hms_machine::change::{Instruction, Notice};
 use hms_machine::{Context, Duration, Instant, NodeId, Record};
 
-use super::{Changes, record};
+use super::Changes;
 use crate::configuration::Configuration;
 use crate::coordination::{Command, Member};
-use crate::optimizer::{Optimizer, OptimizerConfiguration, describe};
+use crate::document;
+use crate::optimizer::OptimizerConfiguration;
 use crate::rollout::{Controller, Fleet, RolloutMessage, Status, Store};
-use crate::{document, metrics};
+use plans::Plans;
 
 /// Time between two polls during a change, and while the optimizer measures the network by them.
 const POLL_BUSY: Duration = Duration::from_millis(200);
@@ -27,11 +27,9 @@ pub(crate) struct Leader {
     nodes: usize,
     term: u64,
     controller: Controller,
-    optimizer: Optimizer,
+    plans: Plans,
     committed: Store,
     poll_at: Instant,
-    /// The plan that was asked for, and the version that it is based on.
-    asked: Option<(ChangeId, u64)>,
 }
 
 impl Leader {
@@ -51,7 +49,7 @@ impl Leader {
             if let Notice::Step(record, _) = notice
                 && record.step.is_last()
             {
-                self.optimizer.ended(record.change, record.step);
+                self.plans.change_ended(record, cx.now);
             }
             tell(notice, cx);
         }
@@ -98,58 +96,16 @@ impl Leader {
         self.controller.proposed();
     }
 
-    /// Asks all nodes for their status, and the planner for a plan if the optimizer wants one.
-    /// `has_outage`: a service has no ready replica.
+    /// Asks all nodes for their status.
     pub(crate) fn poll(
         &mut self,
-        configuration: &OptimizerConfiguration,
-        has_outage: bool,
-        measure: impl FnOnce() -> Option<metrics::Conditions>,
+        optimizer: &OptimizerConfiguration,
         cx: &mut Context<'_, impl From<RolloutMessage>>,
     ) {
-        let mut delay = POLL_IDLE;
-        if configuration.enabled {
-            delay = POLL_BUSY;
-            if has_outage {
-                self.optimizer.note_outage();
-            }
-
-            let measured = if self.controller.is_idle() { measure() } else { None };
-            let measured = measured.map(|measured| Conditions {
-                failures: measured.services.iter().map(|service| service.agent_failures).collect(),
-                loads: measured.loads.into_iter().collect(),
-                ..Conditions::default()
-            });
-            if let Some((conditions, is_first)) =
-                self.optimizer.poll(configuration, measured, cx.now)
-            {
-                self.ask_for_plan(conditions, is_first, cx);
-            }
-        }
-        self.poll_at = cx.now.saturating_add(delay);
+        self.poll_at = cx.now.saturating_add(if optimizer.enabled { POLL_BUSY } else { POLL_IDLE });
         for node in (0..self.nodes).map(NodeId::from_index) {
             cx.send(node, RolloutMessage::Poll(cx.now).into());
         }
-    }
-
-    fn ask_for_plan(
-        &mut self,
-        conditions: Conditions,
-        is_first: bool,
-        cx: &mut Context<'_, impl From<RolloutMessage>>,
-    ) {
-        // Plans are seconds apart, also those of two leaders.
-        let change =
-            ChangeId(ChangeId::OPTIMIZER.0 + cx.wall.as_secs_f64() as u32 % ChangeId::OPTIMIZER.0);
-        let leader = self.node;
-        let version = self.committed.stable.0;
-        let document = self.committed.document_of(leader).clone();
-        self.asked = Some((change, version));
-        tell(
-            Notice::Step(record(change, version, ChangeStep::Planning), describe(&conditions)),
-            cx,
-        );
-        cx.notify(Notice::Plan(PlanRequest { change, leader, document, conditions, is_first }));
     }
 
     pub(crate) fn handle_status(
@@ -161,7 +117,8 @@ impl Leader {
     ) {
         self.controller.handle_status(from, status, cx.now);
         if optimizer.enabled && from != self.node {
-            self.optimizer.record_poll(from, cx.now.saturating_since(status.asked), status.losses);
+            let round_trip = cx.now.saturating_since(status.asked);
+            self.plans.trigger.record_poll(from, round_trip, status.losses);
         }
         if status.serial < self.committed.serial {
             cx.send(from, self.store().into());
@@ -181,41 +138,9 @@ impl Leader {
             Instruction::Rehearsed(rehearsal) => {
                 self.controller.handle_dry_run_result(rehearsal, fleet, cx.now)
             }
-            Instruction::Planned(proposal) => self.handle_proposal(proposal, present, fleet, cx),
-        }
-    }
-
-    fn handle_proposal(
-        &mut self,
-        proposal: &Proposal,
-        present: &Configuration,
-        fleet: &Fleet,
-        cx: &mut Context<'_, impl From<RolloutMessage>>,
-    ) {
-        let configuration = present.optimizer;
-        let set = one_step(present, &proposal.set);
-        let Some((change, version)) = self.asked.take_if(|(change, _)| *change == proposal.change)
-        else {
-            return;
-        };
-        let (before, after) = (100.0 * proposal.before.share(), 100.0 * proposal.after.share());
-        if set.is_empty() || !configuration.is_worthwhile(proposal) {
-            self.optimizer.ended(change, ChangeStep::Kept);
-            let text = format!("the twin loses {before:.1} %, and nothing is clearly better");
-            return tell(Notice::Step(record(change, version, ChangeStep::Kept), text), cx);
-        }
-        let values: Vec<_> = set.iter().map(|(name, value)| format!("{name} = {value}")).collect();
-        let text = format!(
-            "with {} the twin loses {after:.1} % in place of {before:.1} %",
-            values.join(", ")
-        );
-        tell(Notice::Step(record(change, version, ChangeStep::Advised), text), cx);
-        if configuration.apply {
-            let push =
-                Push { change, based_on: Some(version), edit: Edit::Set(set), at_once: false };
-            self.controller.push(&push, fleet, cx.wall);
-        } else {
-            self.optimizer.ended(change, ChangeStep::Advised);
+            Instruction::Planned(proposal) => {
+                self.take_plan(&proposal.clone().into(), present, fleet, cx)
+            }
         }
     }
 }
@@ -248,32 +173,16 @@ impl Changes {
         let controller = schema.and_then(|schema| {
             Controller::resume(present.rollout, schema, committed.clone(), cx.now)
         });
-        let optimizer = Optimizer::default();
         self.leader = controller.map(|controller| Leader {
             node: self.node,
             nodes,
             term,
             controller,
-            optimizer,
+            plans: Plans::default(),
             committed,
             poll_at: cx.now,
-            asked: None,
         });
     }
-}
-
-/// What the optimizer may do of a proposal.
-fn one_step(present: &Configuration, set: &Document) -> Document {
-    let genes = present.optimizer.genes(&document::parameters(present));
-    let wanted = document::parameters(&document::apply(present, set));
-    let limited = wanted
-        .into_iter()
-        .filter(|(tunable, _)| set.contains_key(tunable.name))
-        .filter_map(|(tunable, value)| {
-            let gene = genes.iter().find(|gene| gene.tunable.name == tunable.name)?;
-            Some((tunable.name.to_owned(), document::setting(gene.limit(value))))
-        });
-    limited.collect()
 }
 
 /// Tells the observers; a step also goes into the trace.

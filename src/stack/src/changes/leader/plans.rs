@@ -1,0 +1,282 @@
+//! The leader's plans: from an occasion, through the planner, to a push.
+//!
+//! A rollout watches a change for seconds, but its harm may need the next fault. So a step stays on
+//! trial until the twin has explained the errors after it, and is taken back if they rise unexplained.
+
+use hms_machine::change::{
+    ChangeId, ChangeRecord, ChangeStep, Conditions, Document, Edit, Losses, Notice, PlanRequest,
+    Push,
+};
+use hms_machine::format::percent;
+use hms_machine::planning::{Briefing, Evidence, Plan, Progress};
+use hms_machine::{Context, Duration, Instant, NodeId};
+
+use super::{Leader, tell};
+use crate::changes::record;
+use crate::configuration::Configuration;
+use crate::optimizer::{CpuBudget, Inquiry, OptimizerConfiguration, Trigger};
+use crate::rollout::{Fleet, RolloutMessage};
+use crate::{document, metrics};
+
+/// A step has proved worse if clients lose so many times as much as before it, beyond chance.
+const WORSE: f64 = 1.5;
+/// Errors that begin later than this are not held against a step.
+const TRIAL: Duration = Duration::from_secs(600);
+/// An answer is overdue after so many times its budget of CPU time, and this much more.
+const OVERDUE: (u64, Duration) = (4, Duration::from_secs(10));
+
+/// A request that the planner has not answered.
+#[derive(Clone, Debug)]
+struct Asked {
+    change: ChangeId,
+    /// The version that it is based on.
+    version: u64,
+    briefing: Briefing,
+    overdue_at: Instant,
+}
+
+/// A step of the optimizer.
+#[derive(Clone, Debug)]
+struct Step {
+    /// The version before it.
+    from: u64,
+    set: Document,
+    /// What clients lost with that version.
+    seen: Losses,
+    trial_ends: Instant,
+}
+
+/// What a leader knows of its plans.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Plans {
+    pub(super) trigger: Trigger,
+    inquiry: Option<Inquiry>,
+    asked: Option<Asked>,
+    on_trial: Option<Step>,
+    /// The values of the steps that were taken back. The twin would propose them again.
+    harmful: Document,
+}
+
+impl Plans {
+    /// A change has come to its end.
+    pub(super) fn change_ended(&mut self, record: ChangeRecord, now: Instant) {
+        if record.change < ChangeId::OPTIMIZER {
+            return;
+        }
+        if record.step == ChangeStep::Finished {
+            return self.trigger.stepped();
+        }
+        self.on_trial = None;
+        self.trigger.stopped(now);
+    }
+}
+
+impl Leader {
+    /// Goes on towards a plan. `has_outage`: a service has no ready replica.
+    pub(crate) fn plan(
+        &mut self,
+        configuration: &OptimizerConfiguration,
+        has_outage: bool,
+        measure: impl FnOnce() -> Option<metrics::Conditions>,
+        cpu: &mut CpuBudget,
+        cx: &mut Context<'_, impl From<RolloutMessage>>,
+    ) {
+        let plans = &mut self.plans;
+        if has_outage {
+            plans.trigger.note_outage();
+        }
+        plans.asked.take_if(|asked| asked.overdue_at <= cx.now);
+
+        let is_free = self.controller.is_idle() && plans.asked.is_none() && plans.inquiry.is_none();
+        let conditions = || {
+            let measured = is_free.then(measure)??;
+            Some(Conditions {
+                failures: measured.services.iter().map(|service| service.agent_failures).collect(),
+                loads: measured.loads.into_iter().collect(),
+                ..Conditions::default()
+            })
+        };
+        if let Some(occasion) =
+            plans.trigger.poll(configuration, conditions, cpu.left(cx.now), cx.now)
+        {
+            plans.inquiry = Some(Inquiry::new(occasion, self.nodes, cx.now));
+        }
+
+        if let Some(inquiry) = plans.inquiry.take_if(|inquiry| inquiry.is_over(cx.now)) {
+            return self.ask_planner(inquiry, cpu, cx);
+        }
+        for node in plans.inquiry.iter().flat_map(Inquiry::missing) {
+            cx.send(node, RolloutMessage::Inquiry.into());
+        }
+    }
+
+    pub(crate) fn handle_evidence(&mut self, from: NodeId, evidence: Evidence) {
+        if let Some(inquiry) = &mut self.plans.inquiry {
+            inquiry.add(from, evidence);
+        }
+    }
+
+    fn ask_planner(
+        &mut self,
+        Inquiry { occasion, evidence, .. }: Inquiry,
+        cpu: &mut CpuBudget,
+        cx: &mut Context<'_, impl From<RolloutMessage>>,
+    ) {
+        // Plans are seconds apart, also those of two leaders.
+        let change =
+            ChangeId(ChangeId::OPTIMIZER.0 + cx.wall.as_secs_f64() as u32 % ChangeId::OPTIMIZER.0);
+        let version = self.committed.stable.0;
+        let budget = cpu.reserve(change, cx.now);
+        let overdue_at = cx.now.saturating_add(budget.saturating_mul(OVERDUE.0) + OVERDUE.1);
+        let briefing = Briefing { evidence, budget };
+        self.plans.asked = Some(Asked { change, version, briefing, overdue_at });
+
+        tell(Notice::Step(record(change, version, ChangeStep::Planning), occasion.describe()), cx);
+        cx.notify(Notice::Plan(PlanRequest {
+            change,
+            leader: self.node,
+            document: self.committed.document_of(self.node).clone(),
+            conditions: occasion.conditions,
+            is_first: occasion.is_first,
+        }));
+    }
+
+    /// What goes with the request that awaits its answer.
+    pub(crate) fn briefing(&self) -> Option<&Briefing> {
+        Some(&self.plans.asked.as_ref()?.briefing)
+    }
+
+    pub(crate) fn take_plan(
+        &mut self,
+        plan: &Plan,
+        present: &Configuration,
+        fleet: &Fleet,
+        cx: &mut Context<'_, impl From<RolloutMessage>>,
+    ) {
+        let asked = self.plans.asked.take_if(|asked| asked.change == plan.proposal.change);
+        let Some(Asked { change, version, briefing, .. }) = asked else { return };
+        let (edit, text) = if self.controller.is_idle() && self.committed.stable.0 == version {
+            self.plans.decide(plan, version, present, cx.now)
+        } else {
+            (None, "another change has come between".to_owned())
+        };
+        let step = if edit.is_some() { ChangeStep::Advised } else { ChangeStep::Kept };
+        tell(Notice::Step(record(change, version, step), text), cx);
+
+        match edit.filter(|_| present.optimizer.apply) {
+            Some(edit) => {
+                let push = Push { change, based_on: Some(version), edit, at_once: false };
+                self.controller.push(&push, fleet, cx.wall);
+                let traffic = briefing.evidence.total_traffic();
+                self.controller.expect(recurring_losses(traffic, present.rollout.watch));
+            }
+            None => self.plans.trigger.kept(plan.progress, cx.now),
+        }
+    }
+}
+
+impl Plans {
+    /// What to push after a plan that is based on `version`, and why.
+    fn decide(
+        &mut self,
+        plan: &Plan,
+        version: u64,
+        present: &Configuration,
+        now: Instant,
+    ) -> (Option<Edit>, String) {
+        let Plan { proposal, progress, seen, reason, cpu } = plan;
+        let share = |losses: Losses| percent(losses.share(), 1);
+        let is_cleared = |step: &mut Step| {
+            *progress == Progress::Searched || step.from + 1 != version || step.trial_ends <= now
+        };
+        self.on_trial.take_if(is_cleared);
+        if *progress == Progress::Unexplained
+            && let Some(step) = self.on_trial.take_if(|step| is_worse(*seen, step.seen))
+        {
+            self.harmful.extend(step.set);
+            let before = share(step.seen);
+            let text =
+                format!("{reason}; before the last step they lost {before}, so it is undone");
+            return (Some(Edit::Restore(step.from)), text);
+        }
+        if *progress != Progress::Searched {
+            return (None, reason.clone());
+        }
+
+        let set = one_step(present, &proposal.set);
+        let (before, after) = (share(proposal.before), share(proposal.after));
+        let cpu = format!("{:.1} s of CPU time", cpu.as_secs_f64());
+        if set.is_empty() || !present.optimizer.is_worthwhile(proposal) {
+            let finding = format!("the twin loses {before}, and nothing is clearly better");
+            return (None, format!("{reason}; {finding} ({cpu})"));
+        }
+
+        let values: Vec<_> = set.iter().map(|(name, value)| format!("{name} = {value}")).collect();
+        let values = values.join(", ");
+        if set.iter().any(|(name, value)| self.harmful.get(name) == Some(value)) {
+            return (None, format!("{reason}; the twin favors {values}, which has proved worse"));
+        }
+        self.on_trial = present.optimizer.apply.then(|| Step {
+            from: version,
+            set: set.clone(),
+            seen: *seen,
+            trial_ends: now.saturating_add(TRIAL),
+        });
+        let finding = format!("with {values} the twin loses {after} in place of {before}");
+        (Some(Edit::Set(set)), format!("{reason}; {finding} ({cpu})"))
+    }
+}
+
+fn is_worse(after: Losses, before: Losses) -> bool {
+    let tolerated = WORSE * before.share() * after.requests as f64;
+    after.lost as f64 > tolerated + 2.0 * libm::sqrt(tolerated + after.lost as f64)
+}
+
+/// The most that clients have lost in each of two separate times of this `length`. What has happened
+/// only once excuses nothing.
+fn recurring_losses(mut seconds: Vec<Losses>, length: Duration) -> Losses {
+    let length = (length.as_secs_f64() as usize).max(1);
+    let worst = |seconds: &[Losses]| {
+        let sums = seconds.windows(length).map(|stretch| stretch.iter().copied().sum::<Losses>());
+        sums.enumerate().max_by_key(|(_, losses)| losses.lost).unwrap_or_default()
+    };
+
+    // The worst time is left out, with the rest of its outage.
+    let (start, _) = worst(&seconds);
+    let end = (start + length).min(seconds.len());
+    let is_calm = |second: &Losses| second.lost == 0;
+    let first = seconds[..start].iter().rposition(is_calm).unwrap_or(0);
+    let last = seconds[end..].iter().position(is_calm).map_or(seconds.len(), |calm| end + calm);
+    seconds[first..last].iter_mut().for_each(|second| second.lost = 0);
+    worst(&seconds).1
+}
+
+/// What the optimizer may do of a proposal.
+fn one_step(present: &Configuration, set: &Document) -> Document {
+    let optimizer = &present.optimizer;
+    let wanted = document::parameters(&document::apply(present, set));
+    let mut step = Document::new();
+    for ((tunable, old), (_, new)) in document::parameters(present).into_iter().zip(wanted) {
+        if old != new && optimizer.may_change(tunable.name) {
+            let value = optimizer.within_step(&tunable, old, new);
+            step.insert(tunable.name.to_owned(), document::setting(value));
+        }
+    }
+    step
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_losses_that_have_come_twice_are_expected_again() {
+        let expected = |lost: &[u64]| {
+            let seconds = lost.iter().map(|&lost| Losses { requests: 9, lost }).collect();
+            recurring_losses(seconds, Duration::from_secs(2)).lost
+        };
+        assert_eq!(expected(&[0, 9, 9, 9, 9, 9, 0, 0]), 0);
+        assert_eq!(expected(&[0, 9, 9, 9, 0, 0, 3, 4, 0]), 7);
+        assert_eq!(expected(&[]), 0);
+    }
+}

@@ -1,0 +1,263 @@
+//! The optimizer tunes the healing of a running cluster by what its nodes have seen.
+
+use std::sync::Arc;
+
+use hms_machine::change::{ChangeStep, Document, Losses, Notice, PlanRequest, Proposal, Setting};
+use hms_machine::planning::{Briefing, Plan, Progress, Trouble};
+use hms_machine::sorted::SortedMap;
+use hms_machine::{Duration, Instant, Machine, NodeId, Record, Seed};
+use hms_scenario::model::Scenario;
+use hms_sim::kernel::Limits;
+use hms_stack::Configuration;
+use hms_trial::checkers::changes::Change;
+use hms_trial::planner::{ByEvents, plan};
+use hms_trial::{Outcome, TraceKind, Trial, stepping};
+
+use super::committed::committed;
+
+const CLUSTER: &str = "version = 1
+    cluster = { zones = 3, nodes = 3, host.boot = '2s' }
+    service = [{ name = 'api', startup = '3s', work = '20ms', workers = 2, nodes = [2] }]
+    load = [{ service = 'api', arrivals = '20/s', timeout = '500ms', retries = 0 }]
+";
+const HANGS: &str = "{ kind = 'hang', at = ['11s', '31s', '51s', '71s', '91s', '111s', '131s'], \
+                     for = '18s', target.service = 'api' }";
+
+fn trial(faults: &str, stack: Configuration) -> Trial {
+    trial_of_length("150s", faults, stack)
+}
+
+fn trial_of_length(length: &str, faults: &str, stack: Configuration) -> Trial {
+    let run = format!("run = {{ duration = '{length}', warmup = '5s' }}");
+    let text = format!("{CLUSTER}{run}\nfault = [{faults}]");
+    let document = hms_scenario::parse(&text, &|_| Err("none".to_owned()));
+    let document =
+        document.unwrap_or_else(|problems| panic!("{}", problems[0].render("world.toml", &text)));
+    Trial::new(Arc::new(document.scenario), stack, Seed(1))
+}
+
+fn learn(faults: &str) -> Outcome {
+    trial(faults, committed("full")).run().unwrap()
+}
+
+fn history(outcome: &Outcome) -> &[Change] {
+    &outcome.findings.changes.as_ref().unwrap().history
+}
+
+fn second(seconds: u64) -> Instant {
+    Instant::ZERO + Duration::from_secs(seconds)
+}
+
+/// The version and the document that each node has applied last.
+fn last_applied(outcome: &Outcome) -> SortedMap<NodeId, (u64, Document)> {
+    let mut last = SortedMap::new();
+    for row in &outcome.recorder.notices {
+        if let Notice::Applied { version, document } = &row.notice {
+            last.insert(row.node, (*version, document.clone()));
+        }
+    }
+    last
+}
+
+/// The first request for a plan after an instant, with its briefing.
+fn first_request(trial: &Trial, after: Instant) -> (PlanRequest, Briefing) {
+    let mut simulation = trial.simulation();
+    simulation.model.plan_with(|_, _, request, _, _| blank(request, Progress::LacksEvidence));
+    stepping::run(&mut simulation, &Limits { until: after, ..trial.limits() }).unwrap();
+    let known = simulation.model.recorder.notices.len();
+    loop {
+        stepping::step(&mut simulation).unwrap();
+        assert!(simulation.now() < trial.limits().until, "no plan was asked for");
+        for row in &simulation.model.recorder.notices[known..] {
+            if let Notice::Plan(request) = &row.notice {
+                let briefing = simulation.model.machine(row.node).and_then(Machine::briefing);
+                return (request.clone(), briefing.unwrap().clone());
+            }
+        }
+    }
+}
+
+fn blank(request: &PlanRequest, progress: Progress) -> Plan {
+    let (set, before, after) = Default::default();
+    Plan { progress, ..Proposal { change: request.change, set, before, after }.into() }
+}
+
+#[test]
+fn recurring_hangs_lead_to_quicker_healing_and_a_leader_may_die_meanwhile() {
+    let learned = learn(HANGS);
+    let has_stayed = |change: &&Change| change.step(ChangeStep::Finished).is_some();
+    let step = history(&learned).iter().find(has_stayed);
+    let step = step.unwrap_or_else(|| panic!("{:#?}", history(&learned)));
+    assert!(step.reason().contains("hangs of api; with "), "{}", step.reason());
+
+    let mut fixed = committed("full");
+    fixed.optimizer.enabled = false;
+    let fixed = trial(HANGS, fixed).run().unwrap();
+    let [with, without] = [&learned, &fixed].map(|outcome| {
+        let rows = outcome.recorder.series.iter().filter(|row| Some(row.at) > step.end());
+        rows.map(|row| row.requests.failed).sum::<u64>() as f64
+    });
+    assert!(with < 0.8 * without, "{with} and {without}");
+
+    let is_asking = |row: &&hms_sim::world::NoticeRow| row.at == step.at;
+    let leader = learned.recorder.notices.iter().find(is_asking).unwrap().node;
+    for during in [ChangeStep::Planning, ChangeStep::Committed] {
+        let at = step.step(during).unwrap().0.as_nanos() / 1_000 + 1;
+        let crash =
+            format!("{{ kind = 'crash', at = '{at}us', for = '3s', target.node = {} }}", leader.0);
+        let versions = last_applied(&learn(&format!("{HANGS}, {crash}")));
+        let first = versions.values().next().unwrap();
+        assert!(versions.len() == 4 && versions.values().all(|one| one == first), "{versions:#?}");
+    }
+}
+
+#[test]
+fn a_plan_follows_from_the_briefing_alone_and_keeps_its_budget() {
+    let trial = trial(HANGS, committed("full"));
+    let (request, briefing) = first_request(&trial, second(60));
+    let without_truth = Scenario { faults: Vec::new(), ..Scenario::clone(&trial.scenario) };
+    let plan_of = |scenario: &Scenario, budget: Duration| {
+        let briefing = Briefing { budget, ..briefing.clone() };
+        plan(scenario, &trial.stack, &request, &briefing, Seed(7), &mut ByEvents)
+    };
+
+    let searched = plan_of(&trial.scenario, briefing.budget);
+    assert_eq!(searched.progress, Progress::Searched, "{searched:#?}");
+    assert!(searched.cpu <= briefing.budget && briefing.budget < Duration::from_secs(150) / 20);
+    assert_eq!(searched, plan_of(&without_truth, briefing.budget));
+
+    let hurried = plan_of(&trial.scenario, searched.cpu / 10);
+    assert!(matches!(hurried.progress, Progress::LacksTime(_)), "{hurried:#?}");
+    assert!(hurried.proposal.set.is_empty() && hurried.cpu <= searched.cpu / 10);
+}
+
+#[test]
+fn nodes_see_each_kind_of_fault_with_its_length() {
+    let faults = "{ kind = 'hang', at = '11s', for = '1500ms', target.service = 'api' },
+        { kind = 'pause', at = '31s', for = '2s', target.node = 1 },
+        { kind = 'crash', at = '41s', for = '5s', target.node = 0 },
+        { kind = 'agent_crash', at = '61s', target.service = 'api' },
+        { kind = 'hang', at = '81s', for = '18s', target.service = 'api' },
+        { kind = 'errors', at = '100s', share = 0.2, target.service = 'api' }";
+    let (_, Briefing { evidence, .. }) =
+        first_request(&trial(faults, committed("full")), second(100));
+
+    let api = hms_machine::ServiceId(0);
+    let expected = [
+        (Trouble::Stall(api, 0), 1.5, false),
+        (Trouble::HostPause(NodeId(1)), 2.0, false),
+        (Trouble::HostLoss(NodeId(0)), 7.0, false),
+        (Trouble::ProcessCrash(api, 0), 0.0, false),
+        // The probes and the supervisor's wait add up to this.
+        (Trouble::Stall(api, 0), 2.3, true),
+    ];
+    let is_like = |one: &hms_machine::planning::Sighting,
+                   (trouble, seconds, is_censored): (Trouble, f64, bool)| {
+        (one.trouble, one.is_censored) == (trouble, is_censored)
+            && (one.length.as_secs_f64() - seconds).abs() < 0.3
+    };
+    let seen = &evidence.sightings;
+    assert!(expected.iter().all(|fault| seen.iter().any(|one| is_like(one, *fault))), "{seen:#?}");
+    assert!(seen.iter().all(|one| expected.iter().any(|fault| is_like(one, *fault))), "{seen:#?}");
+    let is_start = |(_, time): &(_, Duration)| (time.as_secs_f64() - 3.0).abs() < 0.1;
+    assert!(!evidence.start_times.is_empty() && evidence.start_times.iter().all(is_start));
+}
+
+#[test]
+fn with_too_little_evidence_or_errors_that_the_twin_lacks_nothing_changes_and_it_says_why() {
+    let cases = [
+        (
+            "{ kind = 'hang', at = ['18s', '38s'], for = '9s', target.service = 'api' },
+          { kind = 'errors', at = '51s', for = '3s', share = 0.3, target.service = 'api' }",
+            "too little evidence: 2 incidents",
+        ),
+        ("{ kind = 'errors', at = '5s', share = 0.2, target.service = 'api' }", "but clients lost"),
+    ];
+    for (faults, reason) in cases {
+        let outcome = learn(faults);
+        let plans = history(&outcome);
+        assert!(plans.iter().any(|plan| plan.reason().contains(reason)), "{plans:#?}");
+        assert!(plans.iter().all(|plan| plan.step(ChangeStep::Advised).is_none()), "{plans:#?}");
+    }
+}
+
+#[test]
+fn the_twin_reproduces_an_overload_by_the_measured_service_times() {
+    let slower = "{ kind = 'regression', at = '5s', factor = 8, target.service = 'api' }";
+    let trial = trial(slower, committed("full"));
+    let (request, mut briefing) = first_request(&trial, second(60));
+    let progress = |briefing: &Briefing| {
+        plan(&trial.scenario, &trial.stack, &request, briefing, Seed(7), &mut ByEvents).progress
+    };
+    assert_eq!(progress(&briefing), Progress::Searched, "{:?}", briefing.evidence.work_times);
+    briefing.evidence.work_times.clear();
+    assert_eq!(progress(&briefing), Progress::Unexplained);
+}
+
+#[test]
+fn a_step_whose_harm_needs_the_next_faults_is_undone_and_not_made_again() {
+    /// Proposes slow probes, and cannot explain what follows.
+    fn misled(
+        _: &Scenario,
+        _: &Arc<Configuration>,
+        request: &PlanRequest,
+        briefing: &Briefing,
+        _: Seed,
+    ) -> Plan {
+        let seen = briefing.evidence.total_traffic().into_iter().sum();
+        if request.document.contains_key("supervisor.probe_every") {
+            return Plan { seen, ..blank(request, Progress::Unexplained) };
+        }
+        let mut plan = Plan { seen, ..blank(request, Progress::Searched) };
+        let slow = Setting::Duration(Duration::from_secs(4));
+        plan.proposal.set.insert("supervisor.probe_every".to_owned(), slow);
+        plan.proposal.before = Losses { requests: 1000, lost: 500 };
+        plan.proposal.after = Losses { requests: 1000, lost: 0 };
+        plan
+    }
+
+    let hangs = "{ kind = 'hang', every = { kind = 'uniform', low = '24s', high = '26s' }, \
+                 for = '15s', target.service = 'api' }";
+    let trial = trial_of_length("480s", hangs, committed("full"));
+    let mut simulation = trial.simulation();
+    simulation.model.plan_with(misled);
+    stepping::run(&mut simulation, &trial.limits()).unwrap();
+    let outcome = trial.read(simulation);
+
+    let reasons: Vec<&str> = history(&outcome).iter().map(Change::reason).collect();
+    let undone = reasons.iter().position(|reason| reason.ends_with("so it is undone"));
+    let next = undone.and_then(|undone| reasons.get(undone + 1));
+    assert!(next.is_some_and(|next| next.ends_with("which has proved worse")), "{reasons:#?}");
+    let is_restored = |(version, document): &(u64, Document)| {
+        *version == 3 && !document.contains_key("supervisor.probe_every")
+    };
+    assert!(last_applied(&outcome).values().all(is_restored), "{:#?}", history(&outcome));
+}
+
+#[test]
+fn longer_waits_go_on_while_stalls_pass_and_are_rare_while_they_do_not() {
+    let mut stack = committed("full");
+    // No plan is made, and no replacement is started.
+    stack.optimizer.window = Duration::from_secs(3600);
+    stack.placement.cancel = false;
+
+    // For each restart, whether the hang was waited out for longer than half a start.
+    let restarts = |length: &str| {
+        let times = Vec::from_iter((0..11).map(|count| format!("'{}s'", 10 + 40 * count)));
+        let times = times.join(", ");
+        let hangs = format!(
+            "{{ kind = 'hang', at = [{times}], for = '{length}', target.service = 'api' }}"
+        );
+        let trial = trial_of_length("440s", &hangs, stack.clone());
+        let trace = trial.run().unwrap().recorder.trace;
+        let is_long = |row: &hms_trial::TraceRow| match row.kind {
+            TraceKind::Stack { record: Record::RecoveryStarted { attempt: 1, .. }, .. } => {
+                Some((row.at.as_secs_f64() - 10.0) % 40.0 > 3.0)
+            }
+            _ => None,
+        };
+        Vec::from_iter(trace.iter().filter_map(is_long))
+    };
+    assert_eq!(restarts("3s"), [false; 2]);
+    assert_eq!(restarts("20s"), Vec::from_iter((0..11).map(|hang| [2, 10].contains(&hang))));
+}
