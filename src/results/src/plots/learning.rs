@@ -42,6 +42,9 @@ pub(super) fn draw(run: &Run, theme: &Theme) -> Canvas {
     let title = format!("error rate, %, smoothed over ± {}", duration(width));
     panel.draw_up(&mut canvas, theme, &panel.up.ticks(4), &title);
     shade_faults(&mut canvas, theme, run, &panel);
+    if curve.is_empty() {
+        panel.draw_absence(&mut canvas, theme, "no requests completed in this run");
+    }
     canvas.line(
         curve.into_iter().map(|(at, rate)| panel.point(at, rate)).collect(),
         2.4,

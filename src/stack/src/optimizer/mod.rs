@@ -60,8 +60,8 @@ parameters! {
              logarithmic range for times and counts.";
         gain: f64 = real(0.0, 1.0, 0.1),
             "Share of the failed requests that a step must save on the twin.";
-        population: u32 = integer(4, 100, 12),
-            "Mutants in each generation of the planner.";
+        population: u32 = integer(4, 100, 8),
+            "Size of a generation of the planner: it tries 1.5 times as many mutants.";
         generations: u32 = integer(1, 100, 3),
             "Generations of the planner for one step.";
         horizon: Duration = duration(secs(1), mins(10), secs(15)),
@@ -76,6 +76,11 @@ pub const BY_CHANCE: u64 = 4;
 pub const INCIDENTS_MIN: usize = 3;
 
 impl OptimizerConfiguration {
+    /// The mutants of each generation of a plan.
+    pub fn mutants(&self) -> u32 {
+        self.population + self.population / 2
+    }
+
     /// Whether the optimizer may change a parameter. It leaves its own safeguards alone.
     pub fn may_change(&self, name: &str) -> bool {
         let is_safeguard = name.starts_with("optimizer.") || name.starts_with("rollout.");

@@ -125,7 +125,10 @@ impl History {
 
 fn too_little(incidents: usize, lost: u64) -> String {
     if incidents == 0 {
-        return format!("too little evidence: {} failed", counted(lost as usize, "request"));
+        return format!(
+            "too little evidence: {} failed in the last window",
+            counted(lost as usize, "request")
+        );
     }
     let incidents = counted(incidents, "incident");
     format!(

@@ -156,7 +156,7 @@ impl Planner<'_> {
 
         // Two generations let the best mutants meet, and be improved.
         let optimizer = self.present.optimizer;
-        let mutants = u64::from(optimizer.population * optimizer.generations.min(2));
+        let mutants = u64::from(optimizer.mutants() * optimizer.generations.min(2));
         let runs = mutants + CROSSOVERS as u64 + RUNS_AFTER_SEARCH;
         if !self.can_afford(runs) {
             return lacks_time((self.cpu() / self.runs).saturating_mul(runs + runs / 4));
@@ -231,7 +231,7 @@ impl Planner<'_> {
         let optimizer = self.present.optimizer;
         let rng = Rng::new(self.seed.derive("variation", 0), 0);
         let mut algorithm =
-            OptimalMixing::new(self.genes.clone(), optimizer.population as usize, CROSSOVERS, rng);
+            OptimalMixing::new(self.genes.clone(), optimizer.mutants() as usize, CROSSOVERS, rng);
         let installed = self.genes.as_installed();
         if !installed.is_empty() && self.genes.apply(&installed).conflicts().is_empty() {
             algorithm.queue(installed);

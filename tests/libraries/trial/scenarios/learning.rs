@@ -250,13 +250,14 @@ fn longer_waits_go_on_while_stalls_pass_and_are_rare_while_they_do_not() {
         );
         let trial = trial_of_length("440s", &hangs, stack.clone());
         let trace = trial.run().unwrap().recorder.trace;
-        let is_long = |row: &hms_trial::TraceRow| match row.kind {
-            TraceKind::Stack { record: Record::RecoveryStarted { attempt: 1, .. }, .. } => {
-                Some((row.at.as_secs_f64() - 10.0) % 40.0 > 3.0)
-            }
-            _ => None,
+        let is_recovery = |row: &&hms_trial::TraceRow| {
+            matches!(row.kind, TraceKind::Stack { record: Record::RecoveryStarted { .. }, .. })
         };
-        Vec::from_iter(trace.iter().filter_map(is_long))
+        let mut times =
+            Vec::from_iter(trace.iter().filter(is_recovery).map(|row| row.at.as_secs_f64() - 10.0));
+        // A move is recorded on both hosts.
+        times.dedup_by_key(|time| (*time / 40.0) as u32);
+        Vec::from_iter(times.iter().map(|time| time % 40.0 > 3.0))
     };
     assert_eq!(restarts("3s"), [false; 2]);
     assert_eq!(restarts("20s"), Vec::from_iter((0..11).map(|hang| [2, 10].contains(&hang))));
