@@ -24,7 +24,7 @@ use crate::supervisor::triage::RECHECK_INTERVAL;
 const ORDER_TIME: Duration = Duration::from_secs(1);
 /// A replica waits for the restart of another one for at most so many start-up times.
 const TURN_STARTS: u64 = 2;
-/// At most one in so many hangs on a host gets a longer wait in vain.
+/// At most one in so many hangs on a host gets a longer wait that does not pay.
 const HANGS_PER_LONG_WAIT: u32 = 8;
 
 /// The budget of a host for longer waits. Such a wait lasts as long as a restart would, since no
