@@ -120,12 +120,16 @@ impl Schedule {
         if let Some(swarm) = &scenario.swarm {
             drafts.extend(swarm::drafts(swarm, scenario, placement, streams));
         }
+
         let end = Instant::ZERO.saturating_add(scenario.run.duration);
         drafts.retain(|draft| draft.fault.start < end);
+
         for draft in &mut drafts {
             targets::narrow_to_share(&mut draft.fault, placement, streams);
         }
         drafts.retain(|draft| draft.fault.victims != Victims::Agents(Vec::new()));
+
+        // A fault's id is its position, so ids are assigned after the sort.
         drafts.shared_sort_by_key(Draft::order);
         Schedule::of(drafts.into_iter().map(|draft| draft.fault).collect())
     }

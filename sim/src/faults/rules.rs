@@ -57,23 +57,26 @@ struct Rule<'a> {
     key: u64,
     /// Of the rule or of its group: for starts and durations.
     time_key: u64,
-    /// The renewing rules that keep step with this one: itself, or those of its group.
-    company: Vec<&'a Fault>,
+    /// The recurring rules that stay in step with this one: itself, or those of its group.
+    in_step: Vec<&'a Fault>,
 }
 
 impl<'a> Rule<'a> {
     fn new(stage: Stage<'a>, rule: &'a Fault, index: usize) -> Self {
         let key = name_key(RULE_NAMES, &rule.name);
         let time_key = rule.group.as_ref().map_or(key, |group| name_key(GROUP_NAMES, group));
-        let renews =
+
+        let recurs_in_group =
             |other: &&Fault| matches!(other.start, Start::Every(_)) && other.group == rule.group;
-        let company = match rule.group {
+        let in_step = match rule.group {
             None => vec![rule],
-            Some(_) => stage.scenario.faults.iter().filter(renews).collect(),
+            Some(_) => stage.scenario.faults.iter().filter(recurs_in_group).collect(),
         };
-        Rule { stage, rule, index, key, time_key, company }
+
+        Rule { stage, rule, index, key, time_key, in_step }
     }
 
+    /// The occurrences of this rule.
     fn drafts(&self) -> Vec<Draft> {
         match &self.rule.start {
             Start::At(instants) => self.at(instants),
@@ -105,55 +108,52 @@ impl<'a> Rule<'a> {
         instants.iter().enumerate().filter_map(occurrence).collect()
     }
 
-    /// Up, down, up, down: the next gap begins where the last occurrence ended, in a group where
-    /// the last of its faults ended, so that rules of one gap begin together however long each
-    /// lasts.
+    /// The occurrences of a rule with `every`, as an alternating renewal process: uptime, fault,
+    /// uptime, fault.
+    ///
+    /// The next uptime begins when the fault ends. In a group it begins when the longest fault
+    /// ends, so that rules with the same gap keep starting together.
     fn renewals(&self, gap: &Distribution, target: &Target, entity: u64) -> Vec<Draft> {
         let run_end = Instant::ZERO.saturating_add(self.stage.scenario.run.duration);
         let mut drafts = Vec::new();
-        let mut free = Instant::ZERO;
+        let mut up_since = Instant::ZERO;
         for ordinal in 0.. {
             assert!(
                 ordinal < OCCURRENCES_MAX,
-                "fault {}: {OCCURRENCES_MAX} occurrences before {free}",
+                "fault {}: {OCCURRENCES_MAX} occurrences before {up_since}",
                 self.rule.name
             );
-            let up = gap.sample_duration(&mut self.stage.streams.draw(
-                GAP.part(self.time_key),
-                entity,
-                ordinal,
-            ));
-            let start = free.saturating_add(up);
+
+            let mut draw = self.stage.streams.draw(GAP.part(self.time_key), entity, ordinal);
+            let uptime = gap.sample_duration(&mut draw);
+            let start = up_since.saturating_add(uptime);
             if start >= run_end || self.rule.until.is_some_and(|until| start >= until) {
                 break;
             }
-            drafts.extend(self.draft(
-                target,
-                entity,
-                ordinal,
-                start,
-                self.end(self.rule, start, entity, ordinal),
-            ));
-            let ends = self.company.iter().map(|rule| self.end(rule, start, entity, ordinal));
+
+            let end = self.end(self.rule, start, entity, ordinal);
+            drafts.extend(self.draft(target, entity, ordinal, start, end));
+
+            // Draws are keyed by the ordinal, so asking for an end again gives the same instant.
+            let ends = self.in_step.iter().map(|rule| self.end(rule, start, entity, ordinal));
             match ends.collect::<Option<Vec<_>>>() {
-                Some(ends) => free = ends.into_iter().fold(start, Instant::max),
+                Some(ends) => up_since = ends.into_iter().fold(start, Instant::max),
+                // A permanent fault has no next occurrence.
                 None => break,
             }
         }
         drafts
     }
 
-    /// When a rule's occurrence that begins at `start` is over; `None`: never.
+    /// The end of the occurrence of `rule` that begins at `start`; `None` if it is permanent.
     fn end(&self, rule: &Fault, start: Instant, entity: u64, ordinal: u64) -> Option<Instant> {
         if rule.kind.is_instantaneous() {
             return Some(start);
         }
+
         let distribution = rule.duration.as_ref()?;
-        let duration = distribution.sample_duration(&mut self.stage.streams.draw(
-            DURATION.part(self.time_key),
-            entity,
-            ordinal,
-        ));
+        let mut draw = self.stage.streams.draw(DURATION.part(self.time_key), entity, ordinal);
+        let duration = distribution.sample_duration(&mut draw);
         Some(start.saturating_add(duration))
     }
 
@@ -184,6 +184,7 @@ impl<'a> Rule<'a> {
         Some(draft)
     }
 
+    /// Builds one occurrence and draws its targets; `None` if it has none.
     fn draft(
         &self,
         target: &Target,

@@ -32,6 +32,7 @@ impl Stage<'_> {
         let impossible = || -> ! {
             panic!("fault {}: {:?} cannot strike {:?}", rule.name, rule.kind, rule.target)
         };
+
         let victims = match rule.kind.facts().scope {
             FaultScope::Partition => Victims::Cluster,
             FaultScope::Load => match target {
@@ -65,6 +66,7 @@ impl Stage<'_> {
                 self.agents_of(target, key, ordinal).unwrap_or_else(|| impossible()),
             ),
         };
+
         let has_targets = match &victims {
             Victims::Nodes(nodes) => !nodes.is_empty(),
             Victims::Agents(agents) => !agents.is_empty(),
@@ -185,9 +187,10 @@ pub(super) fn narrow_to_share(
     agents.shared_sort();
 }
 
-/// `count` of `0..items` in order, each set equally likely. Each item gets a random number and the
-/// lowest are chosen (rendezvous hashing), so one item more changes the choice only where it is
-/// chosen itself.
+/// Samples `count` of `0..items` without replacement, and returns them sorted.
+///
+/// Each item gets a random score and the lowest win (rendezvous hashing), so an additional item
+/// changes the sample only if it is chosen itself.
 fn draw_distinct(
     streams: &Streams,
     key: u64,
@@ -196,14 +199,16 @@ fn draw_distinct(
     count: usize,
 ) -> Vec<usize> {
     let purpose = VICTIM.part(key);
-    let mut lots: Vec<_> = (0..items)
+    let mut scores: Vec<_> = (0..items)
         .map(|item| (streams.draw(purpose, item as u64, ordinal).next_u64(), item))
         .collect();
+
     if count < items {
-        lots.select_nth_unstable(count);
-        lots.truncate(count);
+        scores.select_nth_unstable(count);
+        scores.truncate(count);
     }
-    let mut chosen: Vec<_> = lots.into_iter().map(|(_, item)| item).collect();
+
+    let mut chosen: Vec<_> = scores.into_iter().map(|(_, item)| item).collect();
     chosen.shared_sort();
     chosen
 }

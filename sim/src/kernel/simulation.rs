@@ -216,17 +216,22 @@ impl<M: Model> Simulation<M> {
         self.check_halt()?;
         let until = limits.until.as_nanos();
         let budget = limits.events.unwrap_or(u64::MAX);
+
         loop {
             if should_stop(self.now(), self.events) {
                 return Err(RunError::Interrupted { events: self.events, now: self.now() });
             }
-            // At the same events however often the run is cut into pieces.
-            let looking = self.events.is_multiple_of(CHUNK_EVENTS);
-            if let Some(limit) = limits.pending.filter(|limit| looking && self.pending() > *limit) {
+
+            // Checking at fixed event counts gives the same result however the run is split up.
+            let is_chunk_boundary = self.events.is_multiple_of(CHUNK_EVENTS);
+            if let Some(limit) =
+                limits.pending.filter(|limit| is_chunk_boundary && self.pending() > *limit)
+            {
                 return Err(RunError::PendingLimit { limit, now: self.now() });
             }
-            let pause = budget.min((self.events / POLL_EVENTS + 1) * POLL_EVENTS);
-            while self.events < pause {
+
+            let next_poll = budget.min((self.events / POLL_EVENTS + 1) * POLL_EVENTS);
+            while self.events < next_poll {
                 let Some(due) = self.scheduler.take_due(until) else {
                     return Ok(self.finish(until));
                 };
@@ -235,6 +240,8 @@ impl<M: Model> Simulation<M> {
                     return self.scheduler.take_halt().map_or(Ok(RunEnd::Stopped), Err);
                 }
             }
+
+            // A run that needs exactly its budget succeeds.
             if self.events >= budget {
                 return match self.scheduler.next_time() {
                     Some(time) if time <= until => {
@@ -262,18 +269,21 @@ impl<M: Model> Simulation<M> {
         }
     }
 
+    /// Passes one event to the model, and adds it to the trace hash.
     #[inline(always)]
     fn dispatch(&mut self, due: Due<M::Event>) {
         self.events += 1;
         let fingerprint = if M::HASHED { M::fingerprint(&due.event) } else { 0 };
-        let traced = self.causes.is_some();
-        if traced {
+
+        let is_tracing = self.causes.is_some();
+        if is_tracing {
             self.note_causes(0);
         }
         self.model.handle(due.event, &mut self.scheduler);
-        if traced {
+        if is_tracing {
             self.note_causes(due.seq);
         }
+
         // After `handle`, whose work waits for the event and nothing else: before it, the hash
         // costs 4 ns more.
         if M::HASHED {

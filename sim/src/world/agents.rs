@@ -258,7 +258,7 @@ impl<M: Machine> World<M> {
         self.agents.iter().filter(ready).count() as u32
     }
 
-    /// The node's software starts an agent. An ingress node hosts none.
+    /// Starts a replica at the request of the node's stack. An ingress node hosts none.
     #[cold]
     pub(super) fn start_agent(
         &mut self,
@@ -270,6 +270,7 @@ impl<M: Machine> World<M> {
         if self.nodes[node.index()].host.is_none() {
             return;
         }
+
         let id =
             self.instance_at(agent, node).unwrap_or_else(|| self.add_instance(agent, node, kernel));
         self.start_process(id, source, kernel);
@@ -322,28 +323,32 @@ impl<M: Machine> World<M> {
         let instance = &self.instances[id.index()];
         let InstancePlace { agent, node, .. } = instance.place;
         if self.agents[agent.index()].faults.downs.is_empty() {
-            let rest = self.control_plane.rest_of_startup(agent, node, kernel.now());
-            let took = rest.unwrap_or_else(|| self.startup_time(agent, instance.start));
-            let took = if self.was_running(id, kernel.now()) { Duration::ZERO } else { took };
+            let remaining = self.control_plane.rest_of_startup(agent, node, kernel.now());
+            let startup = remaining.unwrap_or_else(|| self.startup_time(agent, instance.start));
+            let startup = if self.was_running(id, kernel.now()) { Duration::ZERO } else { startup };
+
             kernel.set_timer(
                 instance.timer,
-                kernel.now().saturating_add(took),
+                kernel.now().saturating_add(startup),
                 Event::Agent(id, instance.life),
             );
         }
     }
 
+    /// Starts a new process of an instance, unless it has one already.
     fn start_process(&mut self, id: InstanceId, source: StateSource, kernel: &mut Kernel) {
         let scenario = self.scenario.clone();
         let place = self.place(id);
         let service = &scenario.services[place.service.index()];
         let now = kernel.now();
         let loaded = self.load_release(place, now);
+
         let agent = &mut self.agents[place.agent.index()];
         let instance = &mut self.instances[id.index()];
         if instance.process != Process::Down {
             return;
         }
+
         agent.starts += 1;
         instance.process = Process::Starting;
         instance.life += 1;
@@ -355,12 +360,15 @@ impl<M: Machine> World<M> {
         instance.tally = Tally::default();
         instance.faults = agent.faults.of_new_process(now);
         instance.quota = CpuQuota::default();
+
         let slot = instance.slot;
         let node = place.node;
         self.begin_startup(id, kernel);
         self.host(node).memory.start(now, slot, &service.memory);
         self.set_leak(id, kernel);
         self.record(kernel, TraceKind::AgentStarting { agent: place.agent, node });
+
+        // The process may be doomed already: by a crash loop, a lack of memory or a pending fault.
         self.arm_crash_loop(id, kernel);
         self.on_memory_timer(node, kernel);
         self.inject_pending_faults(id, kernel);
@@ -470,30 +478,34 @@ impl<M: Machine> World<M> {
         }
     }
 
+    /// Ends the startup of a process: it takes requests from now on, and its node is told.
     fn become_ready(&mut self, id: InstanceId, kernel: &mut Kernel) {
         let service = self.place(id).service.index();
-        let agent = &mut self.instances[id.index()];
-        // A stuck process cannot finish its start. The first start only sets the cluster up, so a
-        // hang during it stands for one of the running replica.
-        agent.is_startup_stuck = agent.hangs() && agent.start > 1;
-        if agent.is_startup_stuck {
+        let instance = &mut self.instances[id.index()];
+
+        // A hung process cannot finish its startup. The first start only sets the cluster up, so a
+        // hang during it is treated as a hang of the running replica.
+        instance.is_startup_stuck = instance.hangs() && instance.start > 1;
+        if instance.is_startup_stuck {
             return;
         }
 
-        agent.process = Process::Ready;
-        if agent.start == 1 {
+        instance.process = Process::Ready;
+        if instance.start == 1 {
             self.startup.replica_ready(kernel.now());
         }
-        let life = agent.life;
+
+        let life = instance.life;
         if let Some(Sync::Every(every)) =
             self.scenario.services[service].journal.as_ref().map(|journal| journal.sync)
         {
             kernel.set_timer(
-                agent.flush_timer,
+                instance.flush_timer,
                 kernel.now().saturating_add(every),
                 Event::Flush(id, life),
             );
         }
+
         let InstancePlace { agent, node, .. } = self.place(id);
         if !self.was_running(id, kernel.now()) {
             self.agents[agent.index()].ready_at = kernel.now();
@@ -533,8 +545,8 @@ impl<M: Machine> World<M> {
         }
     }
 
-    /// Ends the process of an agent, whatever it was doing. `reset`: its host lives, so that
-    /// callers see their connections closed.
+    /// Ends a process, whatever it was doing. With `reset` its host is still up, so callers see
+    /// their connections reset and the supervisor is told of the exit.
     #[cold]
     pub(super) fn end_process(
         &mut self,
@@ -550,6 +562,8 @@ impl<M: Machine> World<M> {
         if instance.process == Process::Down {
             return;
         }
+
+        // The new `life` makes the pending events of this process stale.
         instance.process = Process::Down;
         instance.life += 1;
         instance.waiting.clear();
@@ -560,17 +574,20 @@ impl<M: Machine> World<M> {
         instance.late_checks.clear();
         instance.deep_check = DeepCheck::default();
         instance.busy = 0;
-        // A stuck process is gone with its life; what lives in the software or its data comes back
-        // with the next one.
+
+        // A hang ends with its process. Faults in the software or the data stay with the replica,
+        // and the next process inherits them.
         instance.faults = AgentFaults::default();
         kernel.cancel_timer(instance.timer);
         kernel.cancel_timer(instance.flush_timer);
         instance.replicating.end(kernel);
+
         let slot = instance.slot;
         let accepted = std::mem::take(&mut instance.accepted);
         self.drop_new_file(id);
         self.record(kernel, TraceKind::AgentDown { agent, node, exit, fault });
         let ended = self.reset_requests(node, accepted, reset, kernel);
+
         let jobs = &self.jobs;
         let host = self.nodes[node.index()].host.as_mut().expect("agents stand on hosts");
         host.memory.stop(now, slot);

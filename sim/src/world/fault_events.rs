@@ -19,25 +19,31 @@ use crate::network::{LinkSet, Onset};
 const BIT_FLIP: Purpose = Purpose::named("fault/bit-flip");
 
 impl<M: Machine> World<M> {
+    /// Handles [`Event::FaultBegins`]: records the fault, schedules its end and injects it.
     #[cold]
     pub(super) fn begin_fault(&mut self, id: FaultId, kernel: &mut Kernel) {
         let schedule = Arc::clone(&self.schedule);
         let fault = &schedule.faults[id.0 as usize];
-        // A fork has put it off: the entry in the queue stays, and nothing happens.
+        // A fork of the run has postponed the fault, and left this stale event in the queue.
         if fault.start > kernel.now() {
             return;
         }
+
+        // The incident tracker needs this row before the rows of the fault's effects.
         self.record(kernel, TraceKind::FaultBegan(id));
         if let Some(end) = fault.end {
             kernel.schedule_at(end, Event::FaultEnds(id));
         }
+
         self.inject_fault(fault, kernel);
         self.monitor_fault(fault, kernel);
     }
 
+    /// Applies the effect of a fault to its targets.
     fn inject_fault(&mut self, fault: &ScheduledFault, kernel: &mut Kernel) {
         let id = fault.id;
         let replaces_pods = self.plan_releases(fault, kernel);
+
         match &fault.kind {
             FaultKind::Crash { disk_lost } => {
                 for node in self.nodes_of(fault) {
@@ -79,7 +85,7 @@ impl<M: Machine> World<M> {
                     self.inject_hardware_fault(fault, node, kernel);
                 }
             }
-            // A process that is stuck is stuck by itself: the next one, here or elsewhere, is not.
+            // A hang belongs to the process and not to the replica, so a restart cures it.
             FaultKind::Hang => {
                 for instance in self.instances_of(fault) {
                     self.instances[instance.index()].faults.add(fault, kernel.now());
@@ -129,13 +135,13 @@ impl<M: Machine> World<M> {
                 let Victims::Load(load) = fault.victims else { unreachable_victims(fault) };
                 self.clients[load].poison.push((id, *share));
             }
-            // The clients have them built in from the start.
+            // Both are part of the clients' arrival process from the start of the run.
             FaultKind::Surge { .. } | FaultKind::Herd { .. } => {}
         }
     }
 
-    /// A fault that affects the process of an agent before its first process was started affects
-    /// that first one: the stack may take a moment before it starts its agents.
+    /// Keeps a fault pending for the targets that have never been started, so that it affects their
+    /// first process. The stack may take a moment to start its replicas.
     fn await_first_process(&mut self, fault: &ScheduledFault) {
         for agent in self.agents_of(fault) {
             let exists = self.exists(agent);
@@ -150,9 +156,10 @@ impl<M: Machine> World<M> {
     /// unless they have ended.
     pub(super) fn inject_pending_faults(&mut self, id: InstanceId, kernel: &mut Kernel) {
         let agent = self.place(id).agent;
-        let ahead = std::mem::take(&mut self.agents[agent.index()].ahead);
+        let pending = std::mem::take(&mut self.agents[agent.index()].ahead);
+
         let schedule = Arc::clone(&self.schedule);
-        for fault in ahead.into_iter().map(|fault| schedule.get(fault)) {
+        for fault in pending.into_iter().map(|fault| schedule.get(fault)) {
             match fault.kind {
                 FaultKind::AgentCrash => {
                     self.end_process(id, Exit::Abnormal, Some(fault.id), true, kernel)
@@ -211,15 +218,17 @@ impl<M: Machine> World<M> {
         }
     }
 
+    /// Handles [`Event::FaultEnds`]: removes the effect of this fault, and of no other.
     #[cold]
     pub(super) fn end_fault(&mut self, id: FaultId, kernel: &mut Kernel) {
         let schedule = Arc::clone(&self.schedule);
         let fault = &schedule.faults[id.0 as usize];
         self.record(kernel, TraceKind::FaultEnded(id));
+
         match &fault.kind {
             FaultKind::Crash { .. } => {
                 for node in self.nodes_of(fault) {
-                    self.repaired(node, id, kernel);
+                    self.end_crash(node, id, kernel);
                 }
             }
             FaultKind::Pause => {
@@ -276,7 +285,7 @@ impl<M: Machine> World<M> {
                 self.monitor.drains.remove(&id);
             }
             FaultKind::Change(_) => self.operator.cuts.retain(|known| *known != id),
-            // What has happened at once stays; clients have it built in.
+            // A one-off effect is not undone, and the arrival process ends a surge by itself.
             FaultKind::AgentCrash
             | FaultKind::ClockStep { .. }
             | FaultKind::Surge { .. }
@@ -307,17 +316,19 @@ impl<M: Machine> World<M> {
         let now = kernel.now();
         for agent in &mut self.agents {
             agent.faults.lift(id, now);
-            agent.ahead.retain(|known| *known != id);
+            agent.ahead.retain(|pending| *pending != id);
         }
+
         for instance in (0..self.instances.len()).map(InstanceId::from_index) {
             let faults = &mut self.instances[instance.index()].faults;
-            let stuck = !faults.hangs.is_empty();
+            let was_hung = !faults.hangs.is_empty();
             if !faults.lift(id, now) {
                 continue;
             }
-            let freed = stuck && faults.hangs.is_empty();
+
+            let hang_has_ended = was_hung && faults.hangs.is_empty();
             self.set_leak(instance, kernel);
-            if freed {
+            if hang_has_ended {
                 self.resume_stuck_process(instance, kernel);
             }
         }

@@ -207,34 +207,38 @@ impl<M: Machine> World<M> {
                 let host = self.host(node);
                 host.life += 1;
                 let life = host.life;
+
                 let mut draw = self.streams.draw(BOOT, u64::from(node.0), u64::from(life));
-                let took = Duration::from_nanos_f64(model.boot.sample(&mut draw));
+                let boot_time = Duration::from_nanos_f64(model.boot.sample(&mut draw));
                 // At the start of the run the cluster is up already.
-                let took = if life == 1 { Duration::ZERO } else { took };
-                kernel.schedule_at(kernel.now().saturating_add(took), Event::Boot(node, life));
+                let boot_time = if life == 1 { Duration::ZERO } else { boot_time };
+                kernel.schedule_at(kernel.now().saturating_add(boot_time), Event::Boot(node, life));
             }
             None => self.start_machine(node, Vec::new(), false, kernel),
         }
     }
 
-    /// The host has booted, unless it went down again meanwhile.
+    /// Finishes the boot of a host, unless it has gone down again meanwhile.
     #[cold]
     pub(super) fn boot(&mut self, node: NodeId, life: u32, kernel: &mut Kernel) {
         let host = self.host(node);
         if host.life != life || !host.crashes.is_empty() || host.membership == Membership::Absent {
             return;
         }
+
         let recovered = host.records.recover();
         host.disk.free(recovered.freed);
         // A disk that is empty after the first start was replaced, or its host went down before
         // anything was on it.
         let lost = recovered.incomplete || (life > 1 && recovered.records.is_empty());
+
         self.record(kernel, TraceKind::NodeUp(node));
         self.announce_host(node, kernel);
         self.start_machine(node, recovered.records, lost, kernel);
         self.start_external(node, kernel);
     }
 
+    /// Starts the stack of a node from the `records` on its disk. `lost`: some may be missing.
     fn start_machine(
         &mut self,
         node: NodeId,
@@ -247,14 +251,17 @@ impl<M: Machine> World<M> {
         let boot =
             Boot { node, directory, records, lost, now: state.clock.monotonic(kernel.now()) };
         state.machine = Some(M::boot(&self.configuration, boot));
+
+        // A fault of the stack outlasts a reboot.
         if state.host.as_ref().is_some_and(|host| !host.stack_faults.is_empty()) {
             self.impair(node, kernel);
         }
+
         self.feed_input(node, Input::Booted, kernel);
     }
 
-    /// The host stops at once: volatile state and effects in flight are gone. Without a fault it is
-    /// switched off because it leaves.
+    /// Stops a host at once, and drops its volatile state and work in progress. `fault` is the
+    /// crash, or `None` if the host is switched off because it leaves the cluster.
     pub(super) fn power_off(
         &mut self,
         node: NodeId,
@@ -268,24 +275,30 @@ impl<M: Machine> World<M> {
             self.record(kernel, TraceKind::NodeDown(node));
         }
         self.disconnect(node);
+
         let state = &mut self.nodes[node.index()];
         state.deadline = None;
         state.waking = false;
         state.suspicions = 0;
         kernel.cancel_timer(state.timeout_timer);
+
+        // A dead host resets no connections, so callers have to time out.
         let instances = self.host(node).instances.clone();
         for instance in &instances {
             self.end_process(*instance, Exit::Abnormal, fault, false, kernel);
         }
+
         let host =
             self.nodes[node.index()].host.as_mut().expect("edges have no hardware to fail or fill");
         host.life += 1;
         host.stack_debt = Duration::ZERO;
-        // What waited for a paused host finds no running software: messages are dropped, timers are
-        // stale.
+
+        // Events that a pause has held back now find nothing running: messages are dropped, and
+        // timers are stale.
         for event in std::mem::take(&mut host.postponed) {
             kernel.schedule_at(now, event);
         }
+
         let mut unread = Vec::new();
         host.cpu.retain(now, |task| {
             if let Task::Deliver(flight) = task {
@@ -299,23 +312,26 @@ impl<M: Machine> World<M> {
         kernel.cancel_timer(host.cpu_timer);
         kernel.cancel_timer(host.disk_timer);
         kernel.cancel_timer(host.memory_timer);
+
         for flight in unread {
             self.drop_packet(flight);
         }
-        // At most one operation was under way; the others had not begun.
+
+        // Only the disk operation in progress can be torn; the queued ones had not begun.
         let torn = lost.iter().find(|lost| lost.torn.is_some());
         let interrupted = |file: File| {
             torn.filter(|lost| lost.operation.tag.file() == file)
                 .map_or(Interrupted::Nothing, |lost| lost.interrupted())
         };
-        let mut gone = self.host(node).records.crash_of_host(interrupted(File::Records));
+        let mut freed = self.host(node).records.crash_of_host(interrupted(File::Records));
         for instance in &instances {
-            gone += self.instances[instance.index()]
+            freed += self.instances[instance.index()]
                 .state
                 .crash_of_host(interrupted(File::Journal(*instance)));
         }
-        gone += self.half_files(&lost);
-        self.host(node).disk.free(gone);
+        freed += self.discard_partial_files(&lost);
+        self.host(node).disk.free(freed);
+
         if disk_lost {
             self.host(node).disk.wipe();
             self.host(node).records.wipe();
@@ -329,9 +345,9 @@ impl<M: Machine> World<M> {
         }
     }
 
-    /// Files that count only when they are complete, and are not: the bytes that they take up.
-    fn half_files(&mut self, lost: &[Lost<DiskTag>]) -> Bytes {
-        let mut gone = Bytes::ZERO;
+    /// Discards the files that a crash has left incomplete, and returns the bytes that this frees.
+    fn discard_partial_files(&mut self, lost: &[Lost<DiskTag>]) -> Bytes {
+        let mut freed = Bytes::ZERO;
         for Lost { operation, torn } in lost {
             let bytes = match operation.tag {
                 // What was written of a new file has gone with its process.
@@ -350,15 +366,15 @@ impl<M: Machine> World<M> {
                 | DiskTag::Load { .. }
                 | DiskTag::StateReplicaRead { .. } => None,
             };
-            gone += bytes.unwrap_or(Bytes::ZERO);
+            freed += bytes.unwrap_or(Bytes::ZERO);
         }
-        gone
+        freed
     }
 
-    /// One crash fault less; the host boots when it was the last.
-    pub(super) fn repaired(&mut self, node: NodeId, fault: FaultId, kernel: &mut Kernel) {
+    /// Ends one crash fault of a host. Crashes can overlap, so the host boots only after the last.
+    pub(super) fn end_crash(&mut self, node: NodeId, fault: FaultId, kernel: &mut Kernel) {
         let crashes = &mut self.host(node).crashes;
-        crashes.retain(|known| *known != fault);
+        crashes.retain(|crash| *crash != fault);
         if crashes.is_empty() {
             self.power_on(node, kernel);
         }

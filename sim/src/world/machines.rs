@@ -80,7 +80,8 @@ impl<M: Machine> World<M> {
         }
     }
 
-    /// The machine's deadline has come.
+    /// Handles the timer of a node's machine. The timeout waits for the CPU like any other input,
+    /// so a busy host sends its heartbeats late.
     #[inline(never)]
     pub(super) fn on_node_timeout(&mut self, node: NodeId, kernel: &mut Kernel) {
         let state = &mut self.nodes[node.index()];
@@ -115,6 +116,8 @@ impl<M: Machine> World<M> {
     ) {
         let state = &mut self.nodes[node.index()];
         let Some(machine) = &mut state.machine else { return };
+
+        // The machine sees only its host's clock, which may be offset and may drift.
         let (now, wall) = state.clock.read(kernel.now());
         let mut cx = Context::new(now, wall, node, &mut state.random, &mut self.effects)
             .reporting_to(&mut self.reported)
@@ -125,11 +128,13 @@ impl<M: Machine> World<M> {
         if let Some(mistake) = cx.take_abort() {
             kernel.fail(crate::kernel::RunError::Aborted { mistake, now: kernel.now() });
         }
+
         let spent = (cx.spent(), cx.spent_on_metrics());
         let handled = Handled { node, cost, component: cx.component(), reason: cx.reason() };
         self.after_input(handled, spent, kernel);
     }
 
+    /// Rearms the machine's timer, accounts for its CPU time, and carries out its outputs.
     #[inline(never)]
     fn after_input(
         &mut self,
@@ -139,6 +144,7 @@ impl<M: Machine> World<M> {
     ) {
         let state = &mut self.nodes[node.index()];
         state.schedule_timeout(node, state.machine.as_ref().and_then(M::deadline), kernel);
+
         match &state.host {
             Some(host) if cost == InputCost::Fixed && spent.is_zero() => {
                 self.recorder.stack_cpu_by[component.index()] += host.stack_cpu_nominal;
@@ -146,11 +152,13 @@ impl<M: Machine> World<M> {
             Some(_) => self.count_input(node, cost, component, (spent, on_metrics), kernel),
             None => {}
         }
-        let has_news = self.reported.len() | self.notices.len() | self.alerts.len() != 0;
-        if self.effects.len() > 1 || has_news {
+
+        let has_reports = self.reported.len() | self.notices.len() | self.alerts.len() != 0;
+        if self.effects.len() > 1 || has_reports {
             return self.apply_outputs(node, reason, kernel);
         }
-        // The effects of calls and requests need not go through the large function.
+
+        // Fast path for at most one effect, which is what calls and requests usually have.
         match self.effects.pop() {
             None => {}
             Some(Effect::Route { call, agent, node }) => {
@@ -198,6 +206,7 @@ impl<M: Machine> World<M> {
         let at = kernel.now();
         let mut effects =
             std::mem::replace(&mut self.effects, self.buffers.pop().unwrap_or_default());
+
         if !self.reported.is_empty() {
             let rows = self.reported.drain(..).map(|event| ConsensusRow { at, node, event });
             self.recorder.consensus.extend(rows);
@@ -214,6 +223,7 @@ impl<M: Machine> World<M> {
                 self.handle_notice(node, notice, kernel);
             }
         }
+
         for effect in effects.drain(..) {
             match effect {
                 Effect::Send { to, message } => self.send_stack_message(node, to, message, kernel),
@@ -352,6 +362,8 @@ impl<M: Machine> World<M> {
     fn record_stack_event(&mut self, node: NodeId, record: Record, kernel: &Kernel) {
         let now = kernel.now();
         self.note_failed_check(record, now);
+
+        // Only the trace learns the ground truth; the node never does.
         let justified = match record {
             Record::Suspected(peer) => {
                 self.nodes[node.index()].suspicions += 1;
@@ -383,6 +395,7 @@ impl<M: Machine> World<M> {
             | Record::Change(_)
             | Record::Alerted { .. } => true,
         };
+
         self.record(kernel, TraceKind::Stack { node, record, justified });
     }
 }

@@ -85,6 +85,7 @@ impl<M: Machine> World<M> {
             }
             Payload::State(message) => (message.bytes, Some(message.key()), Class::Service, 4),
         };
+
         let fate = self.network.send(
             &self.streams,
             kernel.now(),
@@ -95,7 +96,8 @@ impl<M: Machine> World<M> {
             let taken = !matches!(fate, Fate::Dropped(_));
             self.record(kernel, TraceKind::Sent { from, to, bytes, taken });
         }
-        let (due, again, corrupt) = match fate {
+
+        let (due, duplicate_at, corrupt) = match fate {
             Fate::Deliver { at, again, corrupt } => (at, again, corrupt),
             Fate::Dropped(reason) => {
                 return self.lose_at_sender(Lost { from, to, payload }, reason, kernel);
@@ -103,14 +105,16 @@ impl<M: Machine> World<M> {
             // Held for ever by a clog without an end: in flight until the run ends.
             Fate::Held => return,
         };
-        let packets = 1 + u32::from(again.is_some());
+
+        // A duplicate packet shares the flight of the original.
+        let packets = 1 + u32::from(duplicate_at.is_some());
         let taken = false;
         let sent = kernel.now();
         let flight = Flight { from, to, bytes, packets, taken, corrupt, sent, due, payload };
         let event = Event::Deliver(self.flights.insert(flight), digest(from, to, bytes.0, kind));
         kernel.schedule_at(due, event);
-        if let Some(again) = again {
-            kernel.schedule_at(again, event);
+        if let Some(duplicate_at) = duplicate_at {
+            kernel.schedule_at(duplicate_at, event);
         }
     }
 
@@ -129,7 +133,7 @@ impl<M: Machine> World<M> {
         self.flights[flight].to
     }
 
-    /// A packet has come to the end of its way.
+    /// Delivers a packet, unless the network loses it, it is corrupt, or its receiver is down.
     #[inline(never)]
     pub(super) fn on_packet_arrival(&mut self, key: FlightKey, kernel: &mut Kernel) {
         let flight = &mut self.flights[key];
@@ -140,11 +144,13 @@ impl<M: Machine> World<M> {
         if flight.corrupt || self.nodes[to.index()].machine.is_none() {
             return self.refuse_packet(key, kernel);
         }
+
         self.network.deliver(envelope);
         flight.taken = true;
         if self.recorder.detail == Detail::Full {
             self.recorder.note(kernel, TraceKind::Received { from, to });
         }
+
         match flight.payload {
             Payload::Stack(_) => self.feed_through_cpu(to, Task::Deliver(key), kernel),
             Payload::Request(request) => {

@@ -210,6 +210,7 @@ impl<M: Machine> World<M> {
         let schedule =
             setup.schedule.unwrap_or_else(|| Schedule::generate(&scenario, &placement, &streams));
         let directory = Arc::new(directory(&scenario, &topology, &placement));
+
         let world = World {
             network: Network::new(&scenario.network, &topology),
             recorder: Recorder::new(setup.detail, &scenario),
@@ -253,17 +254,20 @@ impl<M: Machine> World<M> {
             directory,
             streams,
         };
+
         let mut simulation = Simulation::with_queue(world, setup.queue);
         let (world, kernel) = simulation.parts_mut();
         world.set_up(kernel);
         simulation
     }
 
+    /// Creates the nodes, replicas and clients, and schedules the first events.
     fn set_up(&mut self, kernel: &mut Kernel) {
         self.recorder.duplicate_writes = self.scenario.has_writes().then_some(0);
         let run = &self.scenario.run;
-        let late = LATE_WINDOW.min(run.duration.saturating_sub(run.warmup).mul_f64(0.25));
-        self.recorder.late_from = Instant::ZERO + run.duration.saturating_sub(late);
+        let late_window = LATE_WINDOW.min(run.duration.saturating_sub(run.warmup).mul_f64(0.25));
+        self.recorder.late_from = Instant::ZERO + run.duration.saturating_sub(late_window);
+
         self.prepare_control_plane(kernel);
         self.nodes.reserve_exact(self.directory.nodes.len());
         for index in 0..self.directory.nodes.len() {
@@ -280,20 +284,25 @@ impl<M: Machine> World<M> {
             let client = Client::new(self, index);
             self.clients.push(client);
         }
+
+        // Events of one instant run in the order in which they are scheduled here.
         let schedule = Arc::clone(&self.schedule);
-        let (first, later): (Vec<_>, Vec<_>) =
+        let (at_zero, later): (Vec<_>, Vec<_>) =
             schedule.faults.iter().partition(|fault| fault.start == Instant::ZERO);
         for fault in later {
             kernel.schedule_at(fault.start, Event::FaultBegins(fault.id));
         }
+
         self.plan_host_changes(kernel);
         for index in 0..self.nodes.len() {
             self.power_on(NodeId::from_index(index), kernel);
         }
-        // A fault of the first instant finds a cluster that is up, or it would have no target.
-        for fault in first {
+
+        // Faults at time zero come after the boots, or they would find nothing running.
+        for fault in at_zero {
             kernel.schedule_at(fault.start, Event::FaultBegins(fault.id));
         }
+
         self.start_clients(kernel);
         self.start_autoscalers(kernel);
         kernel.schedule_at(Instant::ZERO + self.scenario.run.sample_every, Event::Sample);
@@ -426,6 +435,7 @@ impl<M: Machine> Model for World<M> {
         if self.paused > 0 && self.postpone(event) {
             return;
         }
+
         match event {
             Event::Deliver(flight, _) => self.on_packet_arrival(flight, kernel),
             Event::NodeTimeout(node) => self.on_node_timeout(node, kernel),

@@ -14,26 +14,32 @@ use crate::problem::Problem;
 use crate::quantity::Time;
 
 impl Resolver<'_> {
+    /// Resolves the `[[fault]]` tables into fault rules.
     pub(super) fn faults(
         &mut self,
         faults: Vec<file::Fault>,
         services: &[model::Service],
         place: &Place,
     ) -> Vec<model::Fault> {
-        let made: Vec<model::Fault> = faults
+        let rules: Vec<model::Fault> = faults
             .into_iter()
             .enumerate()
             .map(|(index, fault)| self.fault(fault, index, services, &place.index(index)))
             .collect();
+
+        // A rule's name keys its random draws, so two rules must not share one.
         self.unique(
             "faults",
-            made.iter()
+            rules
+                .iter()
                 .enumerate()
                 .map(|(index, fault)| (fault.name.as_str(), place.index(index).key("name"))),
         );
-        made
+        rules
     }
 
+    /// Resolves one `[[fault]]` table: what happens, for how long, to which target, and when.
+    /// `index` numbers a rule that has no name.
     fn fault(
         &mut self,
         fault: file::Fault,
@@ -50,6 +56,7 @@ impl Resolver<'_> {
         let mut kind = self.kind(detail, place);
         assert_eq!(kind.facts().name, kind_name, "files and results name a kind alike");
         let scope = kind.facts().scope;
+
         let Rule { name, at, every, until, trace, r#for, target, group } = rule;
         if kind.is_instantaneous() && r#for.is_some() {
             let problem = Problem::new(
@@ -69,28 +76,34 @@ impl Resolver<'_> {
             }
         }
         let duration = r#for.map(|time| self.positive_distribution(time, &place.key("for")));
+
         // Rows of a trace name nodes: what affects hosts, agents or links needs no other target.
-        let by_node = matches!(scope, FaultScope::Host | FaultScope::Agent | FaultScope::Links);
-        let is_for_all = kind
+        let can_target_nodes =
+            matches!(scope, FaultScope::Host | FaultScope::Agent | FaultScope::Links);
+        let is_cluster_wide_push = kind
             .push()
             .is_some_and(|push| !matches!(push.flaw, Some(Flaw::Partial | Flaw::SchemaSkew)));
         let has_target = target.is_some();
         let target = match (&trace, target) {
-            (_, None) if is_for_all || kind == FaultKind::Change(ChangeFault::StoreCutOff) => {
+            (_, None)
+                if is_cluster_wide_push || kind == FaultKind::Change(ChangeFault::StoreCutOff) =>
+            {
                 model::Target::Cluster
             }
-            (Some(_), None) if by_node => model::Target::Cluster,
+            (Some(_), None) if can_target_nodes => model::Target::Cluster,
             (None, None) if kind == FaultKind::Stack(StackFault::ElectionsStuck) => {
                 model::Target::Cluster
             }
             (_, target) => self.target(target, scope, kind_name, services, place),
         };
-        if is_for_all
+        if is_cluster_wide_push
             && has_target
             && let FaultKind::Change(ChangeFault::Push(push)) = &mut kind
         {
             self.narrow_push(push, &target, services, &place.key("target"));
         }
+
+        // An operation is named within its service, so the target had to be resolved first.
         if let FaultKind::Delay { operation: index, .. }
         | FaultKind::Errors { operation: index, .. } = &mut kind
             && let model::Target::Service(service)
@@ -100,8 +113,9 @@ impl Resolver<'_> {
             *index = operation
                 .and_then(|name| self.operation_index(service, &name, &place.key("operation")));
         }
+
         let on_nodes = match &target {
-            model::Target::Cluster => by_node,
+            model::Target::Cluster => can_target_nodes,
             model::Target::Nodes(_)
             | model::Target::RandomNodes(_)
             | model::Target::Rack(_)
@@ -124,7 +138,7 @@ impl Resolver<'_> {
         let start =
             self.start(at, every, trace, Replay { kind: &kind, name: kind_name, on_nodes }, place);
         if let model::Start::Every(gap) = &start {
-            self.countable(gap, until, duration.as_ref(), &target, place);
+            self.check_occurrence_count(gap, until, duration.as_ref(), &target, place);
         } else if until.is_some() {
             let problem = Problem::new("", "`until` has no effect without `every`");
             self.blame(
@@ -132,11 +146,13 @@ impl Resolver<'_> {
                 problem.help("remove it; `for` says how long a fault lasts"),
             );
         }
+
         let until = until.map(|until| hms_machine::Instant::ZERO + until.0);
         let name = name.unwrap_or_else(|| format!("{kind_name}-{index}"));
         model::Fault { name, kind, target, start, until, duration, group }
     }
 
+    /// Resolves when a rule fires. Exactly one of `at`, `every` and `trace` must be given.
     fn start(
         &mut self,
         at: Option<Instants>,
@@ -158,6 +174,7 @@ impl Resolver<'_> {
                             .expected("at least one time"),
                     );
                 }
+
                 let mut at: Vec<_> = list
                     .into_iter()
                     .enumerate()
@@ -192,7 +209,7 @@ impl Resolver<'_> {
     }
 
     /// Reports a rule that would yield so many occurrences that a unit must be wrong.
-    fn countable(
+    fn check_occurrence_count(
         &mut self,
         gap: &Distribution,
         until: Option<Time>,
@@ -201,9 +218,10 @@ impl Resolver<'_> {
         place: &Place,
     ) {
         let targets = if let model::Target::Nodes(nodes) = target { nodes.len().max(1) } else { 1 };
-        let round = gap.mean() + duration.map_or(0.0, Distribution::mean);
+        let mean_cycle = gap.mean() + duration.map_or(0.0, Distribution::mean);
         let span = until.map_or(self.duration, |until| until.0.min(self.duration));
-        let expected = span.as_nanos() as f64 / round * targets as f64;
+        let expected = span.as_nanos() as f64 / mean_cycle * targets as f64;
+
         if expected > limits::OCCURRENCES_MAX || expected.is_nan() {
             let problem = Problem::new(
                 "",
@@ -216,6 +234,7 @@ impl Resolver<'_> {
         }
     }
 
+    /// Checks the keys that belong to one kind of fault, and builds that kind.
     fn kind(&mut self, detail: Detail, place: &Place) -> FaultKind {
         match detail {
             Detail::Crash { disk_lost } => FaultKind::Crash { disk_lost },

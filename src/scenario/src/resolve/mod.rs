@@ -57,6 +57,7 @@ struct Resolver<'a> {
     loads: Vec<String>,
 }
 
+/// Turns a parsed scenario file into the model, or returns every problem that it has.
 pub(crate) fn resolve(
     scenario: file::Scenario,
     files: &dyn Fn(&str) -> Result<String, String>,
@@ -90,16 +91,19 @@ pub(crate) fn resolve(
         operations: service.iter().map(operation::Stated::of).collect(),
         loads: load::names(&load),
     };
+
     let root = Place::default();
     if name.is_empty() || name.contains(['/', '\\', '\0']) || name.starts_with('.') {
         let problem = Problem::new("", "the name cannot be used as a folder name")
             .expected("letters, digits, hyphens; no slash, no leading dot");
         resolver.report.value(&root.key("name"), problem);
     }
+
     let run = resolver.run(run, &root.key("run"));
     let few_workers = cluster.few_workers.map(|share| share.0.get());
     let cluster = resolver.cluster(cluster, &root.key("cluster"));
     let network = resolver.network(network, &cluster, &root.key("network"));
+
     let service_ranges = (0..)
         .zip(&service)
         .map(|(index, service)| resolver.service_ranges(index, service))
@@ -108,9 +112,11 @@ pub(crate) fn resolve(
         (0..).zip(&load).filter_map(|(index, load)| resolver.load_ranges(index, load)).collect();
     let services = resolver.services(service, &cluster, &root.key("service"));
     let loads = resolver.loads(load, &root.key("load"));
+
     let faults = resolver.faults(fault, &services, &root.key("fault"));
     let swarm = swarm.map(|swarm| resolver.swarm(swarm, &root.key("swarm")));
     let slos = resolver.slos(slo, &loads, &root.key("slo"));
+
     let mut scenario = model::Scenario {
         name,
         description,
@@ -130,6 +136,7 @@ pub(crate) fn resolve(
         cache::complete(&mut scenario);
         resolver.family(&mut scenario, service_ranges, episodes);
     }
+
     let Resolver { report, read, .. } = resolver;
     if !report.is_empty() {
         return Err(report.finish());
@@ -141,6 +148,7 @@ pub(crate) fn resolve(
 const SAMPLES_MAX: u64 = 10_000_000;
 
 impl Resolver<'_> {
+    /// Reports a problem with the value at `place`.
     fn blame(&mut self, place: &Place, problem: Problem) {
         self.report.value(place, problem);
     }
