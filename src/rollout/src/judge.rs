@@ -22,8 +22,8 @@ use crate::noise::Noise;
 use crate::reasons::{Reason, explain};
 use crate::settings::{Sample, Settings, Unsuitable};
 
-/// Samples of a side that may wait for the other, in blocks. The oldest give way: only what happens
-/// at the same time is compared.
+/// Blocks of one side's samples that may wait for the other side. The oldest are dropped, so that
+/// only simultaneous requests are compared.
 const WAITING_BLOCKS: usize = 10;
 
 /// Newest samples of each side that figures in reasons, and the noise of the baseline, are taken
@@ -50,7 +50,8 @@ pub enum CanaryVerdict {
     /// Failures and far worse values of which the baseline has none look worse, however rare they
     /// are.
     Inconclusive {
-        /// Share of the traffic needed, 0 to 1; with 1 it is the looks of the canary.
+        /// Share of the required traffic that has arrived, from 0 to 1. At 1, traffic suffices, but
+        /// the canary looks worse and needs more samples.
         traffic: f64,
     },
     /// It is not worse, and harm would have been noticed. Later samples can still show that it is.
@@ -112,19 +113,21 @@ impl Judge {
         })
     }
 
-    /// Takes a sample, and tells whether the verdict may be another since. Samples of the two sides
+    /// Adds a sample, and returns whether the verdict may have changed. Samples of the two sides
     /// may arrive in any order and number.
     pub fn observe(&mut self, side: Side, sample: Sample) -> bool {
         if self.worse.is_some() {
             return false;
         }
+
         let block = self.settings.block;
-        let place = match side {
+        let index = match side {
             Side::Baseline => 0,
             Side::Canary => 1,
         };
-        push(&mut self.waiting[place], sample.number(), WAITING_BLOCKS * block);
-        push(&mut self.recent[place], sample.number(), RECENT_BLOCKS * block);
+        push(&mut self.waiting[index], sample.number(), WAITING_BLOCKS * block);
+        push(&mut self.recent[index], sample.number(), RECENT_BLOCKS * block);
+
         // When a block is complete depends on numbers of samples only, never on their values:
         // anything else would bias it.
         let complete = self.waiting.iter().all(|waiting| waiting.len() >= block);
@@ -136,11 +139,13 @@ impl Judge {
         complete
     }
 
-    /// What is known by now.
+    /// The verdict on the samples so far.
     pub fn verdict(&self) -> CanaryVerdict {
         if let Some(reasons) = &self.worse {
             return CanaryVerdict::Worse(reasons.clone());
         }
+
+        // Traffic suffices once a canary with the stated harm would most likely have been caught.
         let traffic = (total(&self.if_harmed.evidence()) / (POWER * self.needed())).clamp(0.0, 1.0);
         let looks_worse = self.evidence() >= self.needed() / 2.0 || self.extremes.are_suspicious();
         if traffic >= 1.0 && !looks_worse {
@@ -155,7 +160,7 @@ impl Judge {
         self.worse.is_some()
     }
 
-    /// Logarithm of the evidence that decides.
+    /// The threshold of the test: the log evidence at which the canary is called worse.
     fn needed(&self) -> f64 {
         -libm::log(self.settings.error.get())
     }
@@ -164,6 +169,7 @@ impl Judge {
         ln_mean(self.growing.iter().map(|growing| total(&growing.evidence())))
     }
 
+    /// Adds one block to the evidence, and calls the canary worse if that reaches the threshold.
     fn compare(&mut self, baseline: &[f64], canary: &[f64]) {
         for ((growing, noise), sign) in
             self.growing.iter_mut().zip(&self.noise).zip(self.settings.signs())
@@ -173,13 +179,16 @@ impl Judge {
                 Statistics::new(baseline.len(), canary.len(), pooled.failed(), &self.settings);
             growing.add(&reduced(statistics.of(&pooled.order()), *noise));
         }
-        self.imagine_harm(baseline, canary.len());
+
+        self.add_hypothetical_harm(baseline, canary.len());
         self.extremes.add(baseline, canary, &self.settings);
         self.blocks += 1.0;
+
         let past = self.recent[0].make_contiguous();
         for (noise, sign) in self.noise.iter_mut().zip(self.settings.signs()) {
             *noise = Noise::of(past, *sign, self.settings.block, self.blocks);
         }
+
         let needed = self.needed();
         if self.evidence() >= needed {
             let strongest = self
@@ -196,7 +205,7 @@ impl Judge {
 
     /// Adds a block in which the canary fails as often as the baseline, and beyond that as often as
     /// [`Settings::harm`] says.
-    fn imagine_harm(&mut self, baseline: &[f64], canary: usize) {
+    fn add_hypothetical_harm(&mut self, baseline: &[f64], canary: usize) {
         let failed = baseline.iter().filter(|value| value.is_infinite()).count();
         self.owed +=
             canary as f64 * (self.settings.harm.get() + failed as f64 / baseline.len() as f64);

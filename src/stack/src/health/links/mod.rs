@@ -29,7 +29,7 @@ use hms_machine::{Duration, Instant};
 use crate::health::sequential_test::{Event, SequentialTest, Weights};
 use crate::tunables::{Conflict, hours, ms, parameters, secs, us};
 use scheduling::SchedulingDelay;
-use usual::{Least, Off, Usual};
+use usual::{DelayBaseline, Deviation, Least};
 
 parameters! {
     /// Parameters of the tests of links and clocks.
@@ -169,7 +169,7 @@ struct Peer {
     newest: Option<(u64, u64)>,
     /// Index of its zone's line.
     zone: usize,
-    usual: Usual,
+    baseline: DelayBaseline,
     line: Line,
     /// Since when its heartbeats are late or early.
     off_since: Option<Instant>,
@@ -255,7 +255,7 @@ impl Links {
         let peer = &mut self.peers[position];
         (peer.newest, peer.off_since) = (None, None);
         release(&mut peer.line, &mut report);
-        peer.usual.forget();
+        peer.baseline.forget();
     }
 
     /// Takes a heartbeat of the peer at `position`.
@@ -269,43 +269,49 @@ impl Links {
         let Arrival { incarnation, sequence, difference } = arrival;
         let is_deaf = self.was_stopped(now);
         let peer = &mut self.peers[position];
-        let fresh = peer.newest.is_none_or(|(life, _)| life < incarnation);
-        if fresh {
+
+        let is_new_incarnation = peer.newest.is_none_or(|(life, _)| life < incarnation);
+        if is_new_incarnation {
             peer.newest = Some((incarnation, sequence));
-            peer.usual.forget();
+            peer.baseline.forget();
             return;
         }
         let Some((life, newest)) = peer.newest.filter(|(life, _)| *life == incarnation) else {
             return;
         };
+
         let event = |shift| Some(Event { position: position as u32, shift });
         if sequence <= newest {
             return self.ask(position, Question::Mangled, event(0), now, &mut report);
         }
         peer.newest = Some((life, sequence));
+
         // A gap counts once, however long it is: a sender that was stopped for a while has skipped
         // the numbers of that time.
         let gap = sequence > newest + 1;
-        let off = if is_deaf { None } else { Some(peer.usual.observe(difference, self.least)) };
+        let deviation =
+            if is_deaf { None } else { Some(peer.baseline.observe(difference, self.least)) };
         let is_quiet = peer.line.is_none() && self.zones[peer.zone].is_none() && self.all.is_none();
-        if is_quiet && !gap && off == Some(Off::No) {
+        if is_quiet && !gap && deviation == Some(Deviation::None) {
             peer.off_since = None;
             return;
         }
+
         self.ask(position, Question::Lost, event(0).filter(|_| gap), now, &mut report);
         self.ask(position, Question::Mangled, None, now, &mut report);
-        let Some(off) = off else { return };
-        let (late, early) = match off {
-            Off::No => (None, None),
-            Off::Late(shift) if self.scheduling_delay.explains(shift) => {
+
+        let Some(deviation) = deviation else { return };
+        let (late, early) = match deviation {
+            Deviation::None => (None, None),
+            Deviation::Late(shift) if self.scheduling_delay.explains(shift) => {
                 return self.accept(position, true, now, &mut report);
             }
-            Off::Late(shift) => (event(shift), None),
-            Off::Early(shift) => (None, event(shift)),
+            Deviation::Late(shift) => (event(shift), None),
+            Deviation::Early(shift) => (None, event(shift)),
         };
         self.ask(position, Question::Late, late, now, &mut report);
         self.ask(position, Question::Early, early, now, &mut report);
-        self.accept(position, off != Off::No, now, &mut report);
+        self.accept(position, deviation != Deviation::None, now, &mut report);
     }
 
     /// A deviation that has lasted long is the usual value from now on.
@@ -327,7 +333,7 @@ impl Links {
         let since = *peer.off_since.get_or_insert(now);
         if now.saturating_since(since) >= ACCEPTED_AFTER {
             peer.off_since = None;
-            peer.usual.forget();
+            peer.baseline.forget();
             release(&mut peer.line, report);
         }
     }

@@ -1,27 +1,28 @@
-//! The usual delay of a peer's messages, measured with two clocks that are not synchronised.
+//! The baseline delay of a peer's messages, measured with two clocks that are not synchronised.
 //!
-//! The difference between arrival and departure holds the offset of the clocks, so only changes of
-//! it matter (the clock filter of NTP, RFC 5905 §10, looks at the same differences). What is usual
-//! is a median, and how far up and down is still usual a quantile above and below it: all are of
-//! the last [`WINDOW`] differences that were not off, so what is off does not become usual by
-//! lasting.
+//! The difference between arrival and departure includes the offset of the clocks, so only its
+//! changes matter (the clock filter of NTP, RFC 5905 §10, looks at the same differences). The
+//! baseline is the median of the last [`WINDOW`] differences, and its spread is given by their 10th
+//! and 90th percentiles. Outliers are excluded, so a lasting delay does not creep into the
+//! baseline. To accept such a delay, the caller resets it with [`DelayBaseline::forget`].
 
 use hms_machine::Duration;
 
-/// Differences from which the usual ones are learned.
+/// Number of differences from which the baseline is learned.
 const WINDOW: usize = 32;
-/// Smallest number of them.
+/// No difference is judged before this many have been learned.
 const WINDOW_MIN: usize = 12;
 /// Median and quantiles are computed anew after this many differences.
 const RENEWED: usize = 8;
-/// How many times the reach from the median to a quantile is off.
+/// An outlier is further from the median than this many times the quantile on its side, plus the
+/// [`Least`] deviation.
 const REACHES: i64 = 4;
 
-/// How a difference deviates.
+/// How a difference deviates from the baseline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Off {
-    /// As usual, or nothing is known yet.
-    No,
+pub(super) enum Deviation {
+    /// Within the baseline's spread, or there is no baseline yet.
+    None,
     /// This many nanoseconds more than usual.
     Late(i64),
     /// This many nanoseconds less than usual, below zero. A network path does not suddenly become
@@ -39,38 +40,42 @@ pub(super) struct Least {
 /// Differences that are kept: the window of the last renewal, and those that came since.
 const KEPT: usize = WINDOW + RENEWED;
 
+/// The recent differences between arrival and departure of one peer's heartbeats, without outliers.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Usual {
+pub(super) struct DelayBaseline {
     /// Difference number k is at k % [`KEPT`].
     differences: Vec<i64>,
     learnt: usize,
-    /// A difference between the low and the high quantile. What is close to it is not off, so the
-    /// quantiles themselves are seldom needed.
+    /// A difference between the low and the high quantile. A value close to it is no outlier, so
+    /// the quantiles themselves are seldom needed.
     typical: i64,
 }
 
-impl Usual {
+impl DelayBaseline {
+    /// Classifies a difference, and adds it to the baseline unless it is an outlier.
     #[inline]
-    pub(super) fn observe(&mut self, difference: i64, least: Least) -> Off {
+    pub(super) fn observe(&mut self, difference: i64, least: Least) -> Deviation {
         let shift = difference.saturating_sub(self.typical);
         if self.learnt >= WINDOW_MIN && !(-nanos(least.early)..=nanos(least.late)).contains(&shift)
         {
-            let off = self.judge(difference, least);
-            if off != Off::No {
-                return off;
+            let deviation = self.judge(difference, least);
+            if deviation != Deviation::None {
+                return deviation;
             }
         }
+
         if self.differences.is_empty() {
             self.differences = vec![0; KEPT];
         }
         self.differences[self.learnt % KEPT] = difference;
         self.learnt += 1;
+
         if self.learnt == WINDOW_MIN
             || (self.learnt > WINDOW_MIN && self.learnt.is_multiple_of(RENEWED))
         {
             self.renew();
         }
-        Off::No
+        Deviation::None
     }
 
     /// The differences of the last renewal, in groups of at most [`RENEWED`].
@@ -96,25 +101,27 @@ impl Usual {
         };
     }
 
+    /// Compares a difference with the exact median and quantiles.
     #[cold]
-    fn judge(&self, difference: i64, least: Least) -> Off {
+    fn judge(&self, difference: i64, least: Least) -> Deviation {
         let mut sorted: Vec<i64> = self.groups().flatten().copied().collect();
         sorted.sort_unstable();
-        let middle = sorted[sorted.len() / 2];
-        let above = sorted[sorted.len() * 9 / 10].saturating_sub(middle);
-        let below = middle.saturating_sub(sorted[sorted.len() / 10]);
-        let shift = difference.saturating_sub(middle);
+        let median = sorted[sorted.len() / 2];
+        let above = sorted[sorted.len() * 9 / 10].saturating_sub(median);
+        let below = median.saturating_sub(sorted[sorted.len() / 10]);
+
+        let shift = difference.saturating_sub(median);
         if shift > above.saturating_mul(REACHES).saturating_add(nanos(least.late)) {
-            Off::Late(shift)
+            Deviation::Late(shift)
         } else if shift < -below.saturating_mul(REACHES).saturating_add(nanos(least.early)) {
-            Off::Early(shift)
+            Deviation::Early(shift)
         } else {
-            Off::No
+            Deviation::None
         }
     }
 
     pub(super) fn forget(&mut self) {
-        *self = Usual::default();
+        *self = DelayBaseline::default();
     }
 }
 
@@ -136,10 +143,10 @@ mod tests {
             early in 1u64..6,
         ) {
             let least = Least { late: Duration::from_nanos(late), early: Duration::from_nanos(early) };
-            let mut usual = Usual::default();
+            let mut usual = DelayBaseline::default();
             for difference in differences {
                 let knows = usual.learnt >= WINDOW_MIN;
-                let exact = if knows { usual.judge(difference, least) } else { Off::No };
+                let exact = if knows { usual.judge(difference, least) } else { Deviation::None };
                 prop_assert_eq!(usual.observe(difference, least), exact);
             }
         }
