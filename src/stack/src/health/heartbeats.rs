@@ -34,6 +34,7 @@ impl Heartbeats {
         if now < self.deadline() {
             return None;
         }
+
         let periods = now.saturating_since(self.start).as_nanos() / self.every.as_nanos();
         let sequence = self.first + periods;
         self.next = sequence + 1;

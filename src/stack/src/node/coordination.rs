@@ -116,6 +116,7 @@ impl Node {
         }
     }
 
+    /// Applies what the voters have committed, and tells the other nodes of new moves.
     fn carry_out_agreement(&mut self, cx: &mut Cx<'_>) {
         let Some(coordination) = &mut self.coordination else { return };
         let Agreement { has_new_leader, changes, entries, is_order } =
@@ -126,10 +127,11 @@ impl Node {
         if changes.is_empty() && entries.is_empty() {
             return;
         }
-        let before = self.assignments.digest();
+
+        let digest_before = self.assignments.digest();
         let agents: Vec<_> = changes.iter().map(|change| change.agent).collect();
         self.merge(&Moves::of(changes).with(entries), cx);
-        if before != self.assignments.digest() {
+        if digest_before != self.assignments.digest() {
             if is_order {
                 self.announce(&agents, cx);
                 self.note_own_order(&agents);
@@ -153,13 +155,16 @@ impl Node {
         expected: &Assignments,
         cx: &mut Cx<'_>,
     ) {
-        let orders = orders.into_iter().map(|Order { agent, to, cause }| {
-            (Change { agent, epoch: expected.epoch_of(agent), node: to }, Why::Failure(cause))
-        });
-        self.order(&Vec::from_iter(orders), cx);
+        let moves: Vec<_> = orders
+            .into_iter()
+            .map(|Order { agent, to, cause }| {
+                (Change { agent, epoch: expected.epoch_of(agent), node: to }, Why::Failure(cause))
+            })
+            .collect();
+        self.order(&moves, cx);
     }
 
-    /// The leader moves agents: once the voters agree, or at once if there are none.
+    /// Moves replicas as the leader: once the voters agree, or at once if there are none.
     pub(super) fn order(&mut self, moves: &[(Change, Why)], cx: &mut Cx<'_>) {
         let changes = moves.iter().map(|(change, _)| *change);
         let Some(coordination) = &mut self.coordination else {
@@ -167,6 +172,7 @@ impl Node {
             self.merge(&Moves::of(changes), cx);
             return self.spread(cx);
         };
+
         coordination.proposals.add(moves);
         if !self.propose(changes.map(Command::Move).collect(), cx)
             && let Some(coordination) = &mut self.coordination

@@ -12,17 +12,20 @@ use crate::health::watch::Watch;
 use crate::script::Decision;
 
 impl Node {
-    /// Takes a heartbeat, and updates the deadlines that it may have moved.
+    /// Passes a heartbeat to the failure detector, and records the status that it carries.
     pub(super) fn on_heartbeat(&mut self, from: NodeId, beat: &Beat, cx: &mut Cx<'_>) {
         let Watch::Ring(watch) = &mut self.watch else { return };
+        // The gap has to be read before the detector stores the new sequence number.
         let lost = watch.lost_before(from, beat);
         let script = self.configuration.script_for(Decision::Suspect);
         let Some(news) = watch.handle_heartbeat(from, beat, script, cx) else { return };
         self.health_checks.handle_timestamp(from, beat.sent, cx);
+
         let is_routine = news.is_empty() && !self.recovery.waits();
         if !is_routine {
             self.handle_detector_news(news, cx);
         }
+
         self.end_unresponsive(from, cx);
         self.note_links(from, beat, lost, cx.now);
         self.peers.loads.record(from, beat.load, cx.now);
@@ -35,6 +38,8 @@ impl Node {
             beat.degraded,
             &self.assignments,
         );
+
+        // Heartbeats are frequent, so a routine one updates only the detector's deadline.
         if is_routine {
             self.deadlines.watch = Earliest::of(self.watch.deadline());
         } else {
@@ -53,6 +58,7 @@ impl Node {
         }
     }
 
+    /// Passes a message to the component that it is for.
     pub(super) fn handle_message(&mut self, from: NodeId, message: StackMessage, cx: &mut Cx<'_>) {
         match message {
             StackMessage::Heartbeat(beat) => self.on_heartbeat(from, &beat, cx),
@@ -72,7 +78,7 @@ impl Node {
             StackMessage::Ping => cx.send(from, StackMessage::Pong),
             StackMessage::Pong => {
                 let Watch::Ring(watch) = &mut self.watch else { return };
-                let news = Vec::from_iter(watch.handle_pong(from));
+                let news = watch.handle_pong(from).into_iter().collect();
                 self.handle_detector_news(news, cx);
             }
             StackMessage::Metrics(report) => self.handle_metrics_report(from, report, cx),

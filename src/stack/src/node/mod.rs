@@ -367,8 +367,8 @@ impl Node {
 
     /// Handles changes that the failure detector reports.
     fn handle_detector_news(&mut self, news: Vec<News>, cx: &mut Cx<'_>) {
-        for news in news {
-            match news {
+        for change in news {
+            match change {
                 News::Suspected(node) => self.set_suspected(node, true, cx),
                 News::Trusted(node) => self.set_suspected(node, false, cx),
                 News::Reachable { node, is } => self.avoid_host(node, !is, cx),
@@ -399,6 +399,8 @@ impl Node {
         }
     }
 
+    /// Acts on a verdict of the failure detector. A suspicion goes into the trace, where the
+    /// incident tracker finds it.
     fn set_suspected(&mut self, node: NodeId, suspected: bool, cx: &mut Cx<'_>) {
         self.end_unresponsive(node, cx);
         if self.peers.report(node, suspected) {
@@ -408,7 +410,7 @@ impl Node {
         self.avoid_host(node, suspected, cx);
     }
 
-    /// Acts as if a host had failed, or ends that.
+    /// Stops or resumes routing to the replicas of a host, and tells the cluster supervisor.
     fn avoid_host(&mut self, node: NodeId, avoided: bool, cx: &mut Cx<'_>) {
         self.peers.suspect(node, avoided, &self.assignments);
         if !self.is_ingress() {
@@ -422,6 +424,7 @@ impl Node {
     fn on_timeout(&mut self, cx: &mut Cx<'_>) {
         let now = cx.now;
         let is_due = |deadline: Option<Instant>| deadline.is_some_and(|at| at <= now);
+
         if is_due(self.life.write_at) {
             self.life.write_at = None;
             self.write_life(self.life.incarnation, cx);
@@ -431,6 +434,7 @@ impl Node {
             let known = if self.coordination.is_some() { self.life.known } else { None };
             self.start_agents(known, cx);
         }
+
         if is_due(self.watch.deadline()) {
             let hung: Vec<_> = self.recovery.hung().collect();
             hung.iter().for_each(|agent| self.requests.note_stall(*agent));
@@ -441,6 +445,8 @@ impl Node {
             self.peers.loads.record(self.id, load, now);
             self.peers.loads.record_shedding(&shedding, &self.directory, now);
             self.find_cut_off(now);
+
+            // The status is a closure, because this timeout may come without a heartbeat being due.
             let digest = self.assignments.digest();
             let status = || Beat {
                 incarnation: self.life.incarnation,
@@ -455,21 +461,25 @@ impl Node {
             };
             let news = self.watch.on_timeout(&self.configuration.health, &self.peers, status, cx);
             self.handle_detector_news(news, cx);
+
             if let Watch::Swim(_, gossip) = &mut self.watch
                 && let Some(node) = gossip.disagrees(digest, self.directory.hosts() as u32, now)
             {
                 cx.send(node, StackMessage::Moves(Arc::clone(self.assignments.moves())));
             }
         }
+
         if is_due(self.health_checks.deadline()) {
             self.run_health_checks(cx);
         }
         self.collect_metrics(cx);
+
         if is_due(self.recovery_at) {
             cx.charge(Component::Supervisor);
             self.with_situation(|recovery, situation| recovery.on_timeout(situation, cx));
             self.follow_recovery(cx);
         }
+
         self.on_scaling_timeout(cx);
         self.on_endpoints_timeout(cx);
         self.ask_for_relief(cx);
@@ -478,6 +488,7 @@ impl Node {
         self.reconcile(cx);
         self.on_changes_timeout(cx);
         self.lead_cluster(cx);
+
         if is_due(self.calls.deadline()) {
             let (calls, view) = self.calls_and_view();
             calls.on_timeout(view, cx);
@@ -488,6 +499,7 @@ impl Node {
     fn run_health_checks(&mut self, cx: &mut Cx<'_>) {
         self.recovery.costs.observe(|service| self.peers.has_ready(service), cx.now);
         self.health_checks.update_rollup(self.cluster.leads(), &self.peers, &self.assignments, cx);
+
         let now = cx.now;
         let is_round = self.health_checks.is_round_due(now);
         if is_round {
@@ -495,6 +507,7 @@ impl Node {
         }
         let evidence = |agent| self.requests.evidence(agent, &self.configuration.checks, now);
         let findings = self.health_checks.on_timeout(evidence, cx);
+
         let Configuration { checks, supervisor, .. } = &*self.configuration;
         let probes_starts = is_round && checks.enabled && supervisor.verify;
         // A dead supervisor would miss the responses.
@@ -504,6 +517,7 @@ impl Node {
         {
             self.recovery_at = Some(now);
         }
+
         for (agent, ok, failed) in self.calls.observed() {
             let outcomes = Reading::Outcomes { ok: u64::from(ok), errors: u64::from(failed) };
             self.health_checks.called(agent, outcomes, cx);
@@ -511,6 +525,7 @@ impl Node {
         for (agent, comparison) in self.calls.compared(cx.now) {
             self.health_checks.called(agent, comparison, cx);
         }
+
         self.act_on_findings(findings, cx);
     }
 }

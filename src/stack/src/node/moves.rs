@@ -35,14 +35,19 @@ impl Node {
         (cluster, LeaderView { configuration, directory, peers, costs: &recovery.costs })
     }
 
-    /// Takes decisions for the cluster, if this node leads it.
+    /// Runs the cluster supervisor if it is due: a follower reports its suspicions, and the leader
+    /// orders moves.
     pub(super) fn lead_cluster(&mut self, cx: &mut Cx<'_>) {
         if self.is_ingress() || self.cluster.deadline().is_none_or(|due| due > cx.now) {
             return;
         }
+
+        // Proposed moves count as done, so that none is ordered twice.
         let mut planned = self.planned();
         let (cluster, view) = self.cluster_and_view();
         let orders = cluster.on_timeout(view, &mut planned, cx);
+
+        // With voters, a move takes effect once it is committed. Without them, it does at once.
         if self.coordination.is_some() {
             self.propose_moves(orders, &planned, cx);
         } else if !orders.is_empty() {
@@ -73,6 +78,7 @@ impl Node {
         if age > RECLAIM_WITHIN {
             return self.merge(moves, cx);
         }
+
         // A leader that took this node for failed has moved agents that work. Their replacements
         // cannot have started yet, so they are taken back. Where voters agree on that, the order waits.
         let mut merged = self.assignments.clone();
@@ -86,6 +92,7 @@ impl Node {
         if !(self.reclaim(working, merged, Some(from), cx) && self.coordination.is_some()) {
             self.merge(moves, cx);
         }
+
         for agent in ordered {
             self.hand_overs.note_order(*agent, moves.epoch_of(*agent));
         }
@@ -219,6 +226,8 @@ impl Node {
         self.carry_out_moves(changed, &before, cx);
     }
 
+    /// Does this node's part in the moves of the `changed` replicas: it starts those that arrive,
+    /// and hands over or stops those that leave. `before` has the earlier assignments.
     pub(super) fn carry_out_moves(
         &mut self,
         changed: Vec<AgentId>,
@@ -226,16 +235,19 @@ impl Node {
         cx: &mut Cx<'_>,
     ) {
         self.follow_registry(before, cx);
-        let mut came = Vec::new();
+
+        let mut arrivals = Vec::new();
         for agent in changed {
             if !exists(&self.directory, agent) {
                 continue;
             }
+
             let from = before.node_of(agent);
             let to = self.assignments.node_of(agent);
             let epoch = self.assignments.epoch_of(agent);
             self.peers.moved(agent, to);
             self.cluster.moved(agent, from, to, &self.peers, cx.now);
+
             let is_hung = self.recovery.is_hung(agent);
             if is_hung {
                 self.hand_overs.allow_cancellation(agent);
@@ -244,19 +256,22 @@ impl Node {
                     recovery.set_replacement(agent, is_replaced, situation, cx)
                 });
             }
+
             let is_stateful = self.is_stateful(agent);
             if !self.recovery.supervises(agent) {
+                // A node that is still booting starts all its replicas in `start_agents`.
                 if to == self.id && self.life.wait_until.is_none() {
-                    came.push((agent, self.arrive(agent, from, cx.now)));
+                    arrivals.push((agent, self.arrive(agent, from, cx.now)));
                 }
             } else if to == self.id {
                 self.take_in_again(agent, cx);
                 if !self.recovery.supervises(agent) {
-                    came.push((agent, self.state_replicas_of(agent)));
+                    arrivals.push((agent, self.state_replicas_of(agent)));
                 }
             } else if self.may_serve(agent)
                 && self.configuration.supervision().hands_over(is_stateful)
             {
+                // The old process keeps running until its replacement is ready.
                 let is_single = is_stateful && epoch == before.epoch_of(agent) + 1;
                 let fence = if is_single { Fence::Single { to, epoch } } else { Fence::Unknown };
                 self.hand_overs.depart(agent, fence, is_hung, cx.now);
@@ -264,8 +279,11 @@ impl Node {
                 self.dismiss(agent, cx);
             }
         }
-        self.admit_agents(&came, true, cx);
+
+        self.admit_agents(&arrivals, true, cx);
         self.check_writes(cx);
+
+        // SWIM's facts name replicas by position, so they are read again after a move.
         for node in (0..self.directory.nodes.len()).map(NodeId::from_index) {
             if let Some(facts) =
                 self.watch.facts(node).filter(|facts| node != self.id && *facts != Facts::default())
@@ -275,18 +293,20 @@ impl Node {
         }
     }
 
-    /// An agent is moved here. Returns where its state comes from.
+    /// Notes that a replica is moved to this node, and returns the source of its state.
     fn arrive(&mut self, agent: AgentId, from: NodeId, now: Instant) -> StateSource {
         if from == self.id {
             return StateSource::Local;
         }
         self.hand_overs.note_arrival(agent, self.assignments.epoch_of(agent));
+
         let peers = &self.peers;
         let is_healthy = peers.is_member(from) && !peers.suspects(from) && !peers.degraded(from);
         // It leaves a healthy node because no recovery has helped it there.
         if is_healthy && !self.is_return(agent, self.id) {
             self.recovery.refer(agent, now);
         }
+
         self.state_replicas_of(agent)
     }
 

@@ -43,7 +43,7 @@ impl Node {
         decided
     }
 
-    /// Tells the cluster what the recovery has decided.
+    /// Sends the local supervisor's move requests to the leader, and publishes this node's status.
     pub(super) fn follow_recovery(&mut self, cx: &mut Cx<'_>) {
         for (agent, cause) in self.recovery.take_move_requests() {
             // A request that the leader still holds would undo a cancellation.
@@ -60,6 +60,7 @@ impl Node {
                 None => self.cluster.handle_move_request(agent, cause, self.id, cx.now),
             }
         }
+
         self.publish_status(cx);
         self.lead_cluster(cx);
     }
@@ -149,6 +150,7 @@ impl Node {
         self.check_responder.event(agent, event, cx.now, |to, sent, ok| {
             cx.send(to, StackMessage::Checked { agent, sent, ok });
         });
+
         let mut is_poisoned = false;
         match event {
             AgentEvent::Exited(exit) => {
@@ -176,11 +178,13 @@ impl Node {
                         recovery.resume(agent, situation, cx)
                     });
                 }
+
                 let findings = self.health_checks.probed(agent, probe, ok, elapsed, cx);
                 self.act_on_findings(findings, cx);
             }
             AgentEvent::Shipped { to, entries } => self.shipped(agent, to, entries, cx),
         }
+
         cx.charge(Component::Supervisor);
         if self.deadlines.has_no_observer && self.recovery.is_routine(agent, event) {
             return self.lead_cluster(cx);
@@ -189,12 +193,14 @@ impl Node {
             recovery.handle_event(agent, event, is_poisoned, situation, cx)
         });
         self.start_again(agent, cx);
+
         // The agent was moved away and back before its process here had stopped.
         let has_exited = matches!(event, AgentEvent::Exited(_));
         let has_started_agents = self.life.wait_until.is_none();
         if has_exited && has_started_agents && self.assignments.runs_on(agent, self.id) {
             self.admit_agents(&[(agent, self.state_replicas_of(agent))], true, cx);
         }
+
         self.follow_recovery(cx);
     }
 

@@ -97,35 +97,42 @@ pub fn place(
     leaving: Leaving,
     candidates: &[Candidate],
 ) -> Option<NodeId> {
-    let mut in_zone: SortedMap<u32, u32> = SortedMap::new();
+    let mut replicas_by_zone: SortedMap<u32, u32> = SortedMap::new();
     // Replicas on nodes believed down are as good as gone.
     for candidate in candidates.iter().filter(|candidate| candidate.alive) {
-        *in_zone.entry(candidate.zone).or_default() += candidate.replicas;
+        *replicas_by_zone.entry(candidate.zone).or_default() += candidate.replicas;
     }
-    let needed =
+
+    let memory_needed =
         leaving.memory.0.saturating_add((leaving.memory.0 as f64 * configuration.headroom) as u64);
     let fits = |candidate: &&Candidate| {
-        candidate.alive && candidate.node != leaving.node && candidate.memory_free.0 >= needed
+        candidate.alive
+            && candidate.node != leaving.node
+            && candidate.memory_free.0 >= memory_needed
     };
+
     let preference = |candidate: &&Candidate| {
         let load = if candidate.load.is_nan() { 1.0 } else { candidate.load.clamp(0.0, 1.0) };
-        let crowd = if configuration.spread {
-            in_zone.get(&candidate.zone).copied().unwrap_or(0)
+        let replicas_in_zone = if configuration.spread {
+            replicas_by_zone.get(&candidate.zone).copied().unwrap_or(0)
         } else {
             0
         };
         // Loads that differ by less than a hundredth are the same load.
         let load_percent = (load * 100.0) as u32;
+
+        // Tuples compare from left to right and the least wins, so `false` is preferred.
         (
             leaving.zone == Some(candidate.zone),
             candidate.replicas > 0,
             load > configuration.load_max,
-            crowd,
+            replicas_in_zone,
             load_percent,
             std::cmp::Reverse(candidate.memory_free),
             candidate.node,
         )
     };
+
     candidates.iter().filter(fits).min_by_key(preference).map(|candidate| candidate.node)
 }
 

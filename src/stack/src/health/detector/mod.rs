@@ -199,8 +199,9 @@ impl Detector {
             .then(|| Rule::for_period(&self.configuration, period))
     }
 
-    /// A heartbeat of the peer at `position`. One that is not newer than the newest (a duplicate,
-    /// overtaken, or of an earlier life) is ignored.
+    /// Learns from a heartbeat of the peer at `position`, and sets that peer's next deadline.
+    ///
+    /// A heartbeat that is a duplicate, reordered, or from an earlier incarnation is ignored.
     pub fn handle_heartbeat(
         &mut self,
         position: usize,
@@ -234,6 +235,7 @@ impl Detector {
         peer.last_heartbeat = now;
         peer.excused = false;
         peer.suspect_at = suspect_at;
+
         if peer.suspected {
             // The heartbeat itself came too late, so the suspicion stays (NFD-S and NFD-E; never
             // with the others).
@@ -244,35 +246,42 @@ impl Detector {
             self.look_at = self.look_at.min(peer.suspect_at);
             return Some(SuspicionChange::Trusted(position));
         }
+
         self.look_at = self.look_at.min(peer.suspect_at);
         None
     }
 
-    /// Peers that have become suspect by `now`.
+    /// Reports each peer whose deadline has passed by `now` as suspected.
     pub fn look(&mut self, now: Instant, mut report: impl FnMut(SuspicionChange)) {
         if now < self.look_at {
             return;
         }
-        let excuse = self.guard.filter(|guard| now.saturating_since(self.look_at) > guard.lateness);
-        let mut next = Instant::MAX;
+
+        // A late call means that this node was paused, and heartbeats may be waiting in its inbox.
+        let pause_guard =
+            self.guard.filter(|guard| now.saturating_since(self.look_at) > guard.lateness);
+
+        let mut next_deadline = Instant::MAX;
         for (position, peer) in
             self.peers.iter_mut().enumerate().filter(|(_, peer)| !peer.suspected)
         {
-            if let Some(until) = excuse.map(|guard| now.saturating_add(guard.grace))
+            // One grace period per silence, so a node that is always late still detects a crash.
+            if let Some(until) = pause_guard.map(|guard| now.saturating_add(guard.grace))
                 && !peer.excused
                 && peer.suspect_at < until
             {
                 peer.excused = true;
                 peer.suspect_at = until;
             }
+
             if peer.suspect_at <= now {
                 peer.suspected = true;
                 report(SuspicionChange::Suspected(position));
             } else {
-                next = next.min(peer.suspect_at);
+                next_deadline = next_deadline.min(peer.suspect_at);
             }
         }
-        self.look_at = next;
+        self.look_at = next_deadline;
     }
 
     /// Whether the peer at `position` is suspected.

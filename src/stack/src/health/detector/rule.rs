@@ -147,8 +147,8 @@ impl Rule {
                     // interval between heartbeats (as Pekko).
                     Some((incarnation, _)) => {
                         let interval = now.saturating_since(peer.last_heartbeat);
-                        let regular = peer.is_in_time(now) && interval <= longest;
-                        if incarnation == heartbeat.incarnation && regular {
+                        let is_regular = peer.is_in_time(now) && interval <= longest;
+                        if incarnation == heartbeat.incarnation && is_regular {
                             peer.window.push(nanos(interval));
                         }
                     }
@@ -159,6 +159,7 @@ impl Rule {
                     peer.window.clear();
                     peer.origin = (now, heartbeat.sequence);
                 }
+
                 let scheduled = chen_offset(period, peer.origin.1, heartbeat.sequence);
                 let arrived = i128::from(nanos(now.saturating_since(peer.origin.0)));
                 peer.window.push(saturate(arrived - scheduled));
@@ -166,7 +167,8 @@ impl Rule {
         }
     }
 
-    /// When the peer is suspected if this heartbeat, which was learned already, is its last.
+    /// The instant at which the peer is suspected if no further heartbeat arrives. [`Rule::learn`]
+    /// must have seen `heartbeat` already.
     pub(super) fn suspect_at(&self, peer: &Peer, heartbeat: Heartbeat, now: Instant) -> Instant {
         match *self {
             Rule::Timeout { .. } | Rule::PhiNormal { .. } | Rule::PhiExponential { .. } => {

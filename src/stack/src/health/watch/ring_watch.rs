@@ -113,7 +113,8 @@ impl RingWatch {
         !was_paused && detector.silence(position, now) >= Some(period * 2 + period / 8)
     }
 
-    /// Takes a heartbeat. `None` if its sender is not monitored.
+    /// Passes a heartbeat to the failure detector and the link monitor, and returns what has
+    /// changed. `None` if its sender is not monitored.
     pub(crate) fn handle_heartbeat(
         &mut self,
         from: NodeId,
@@ -124,6 +125,7 @@ impl RingWatch {
         let was_paused = self.delay(cx.now) > self.lateness;
         let RingWatch { ring, detector, heartbeats, links, one_way, .. } = self;
         let position = ring.position(from)?;
+
         let age = cx.wall.saturating_since(beat.sent);
         let heartbeat = Heartbeat { incarnation: beat.incarnation, sequence: beat.sequence, age };
         detector.note_period(position, heartbeat, beat.period);
@@ -135,10 +137,12 @@ impl RingWatch {
             Some(SuspicionChange::Trusted(_)) => vec![News::Trusted(from)],
             Some(SuspicionChange::Suspected(_)) | None => Vec::new(),
         };
+
         if let Some(links) = links {
             if was_paused {
                 links.stopped(cx.now);
             }
+            // Signed, because the sender's clock may be ahead of this one.
             let difference =
                 age.as_nanos() as i64 - beat.sent.saturating_since(cx.wall).as_nanos() as i64;
             let arrival =
@@ -147,7 +151,9 @@ impl RingWatch {
                 news.push(link_changed(ring, change))
             });
         }
-        // Peers are expected to miss a node that sends no heartbeats yet.
+
+        // A peer that is heard but does not hear this node points to an asymmetric partition,
+        // unless this node has not begun to send heartbeats.
         if beat.misses_receiver
             && !detector.suspects(position)
             && let Some(heartbeats) = heartbeats
@@ -161,6 +167,7 @@ impl RingWatch {
         } else if one_way.forget(from) {
             news.extend(reachable(from, true));
         }
+
         Some(news)
     }
 
@@ -170,6 +177,7 @@ impl RingWatch {
         self.succession.as_mut()?.handle_pong(self.ring, from)
     }
 
+    /// Sends this node's heartbeat if it is due, and suspects the peers whose deadline has passed.
     pub(super) fn on_timeout(
         &mut self,
         health: &HealthConfiguration,
@@ -178,6 +186,7 @@ impl RingWatch {
         cx: &mut Context<'_, impl From<WatchMessage>>,
     ) -> Vec<News> {
         let mut news = Vec::new();
+
         // An ingress node sends no heartbeats, so its detector's timer shows how late it runs.
         let delay = match self.detector.deadline() {
             Some(due) if self.ring.is_ingress() => cx.now.saturating_since(due),
@@ -188,6 +197,7 @@ impl RingWatch {
             Some(links) => links.observe_timer(delay, cx.now),
             None => {}
         }
+
         if let Some(heartbeats) = &mut self.heartbeats
             && let Some(sequence) = heartbeats.due(cx.now)
         {
@@ -201,6 +211,7 @@ impl RingWatch {
                 peers,
                 cx,
             );
+
             let suspects = |position| self.detector.suspects(position);
             if self.succession.is_some() || Succession::is_needed(self.ring, suspects) {
                 let round =
@@ -211,6 +222,7 @@ impl RingWatch {
                 self.succession.take_if(|succession| succession.is_empty());
             }
         }
+
         let RingWatch { ring, detector, links, one_way, .. } = self;
         detector.look(cx.now, |change| match change {
             SuspicionChange::Suspected(position) => {
@@ -232,11 +244,13 @@ impl RingWatch {
     fn send(&self, beat: Beat, peers: &Peers, cx: &mut Context<'_, impl From<WatchMessage>>) {
         let RingWatch { ring, detector, links, .. } = self;
         let beat = Arc::new(beat);
-        let tells = links.is_some() && detector.suspects_any();
+        let reports_silence = links.is_some() && detector.suspects_any();
+
         for monitor in ring.monitors() {
             let has_lossy_link = peers.failed_links.is_lossy(monitor, cx.now);
-            let misses_receiver =
-                tells && ring.position(monitor).is_some_and(|at| detector.suspects(at));
+            let misses_receiver = reports_silence
+                && ring.position(monitor).is_some_and(|position| detector.suspects(position));
+            // All monitors share one allocation, except those that get flags of their own.
             let beat = if misses_receiver || has_lossy_link {
                 Arc::new(Beat { misses_receiver, has_lossy_link, ..Beat::clone(&beat) })
             } else {

@@ -182,7 +182,7 @@ impl Cluster {
         self.look_at = Some(cx.now);
     }
 
-    /// This node suspects another, or trusts it again; the leader is informed.
+    /// Notes that this node suspects another, or trusts it again, and makes a decision due.
     pub(crate) fn set_suspected<M: From<ClusterMessage>>(
         &mut self,
         about: NodeId,
@@ -194,6 +194,7 @@ impl Cluster {
         if !suspected {
             self.await_returns(cx.now);
         }
+
         // Suspicions are reported repeatedly while they last; the end of one is reported once,
         // here.
         if let Some(leader) =
@@ -210,6 +211,7 @@ impl Cluster {
             self.report_at = None;
             return;
         };
+
         let mut suspects =
             self.down.keys().copied().filter(|node| view.peers.suspects(*node)).peekable();
         if suspects.peek().is_none()
@@ -217,9 +219,10 @@ impl Cluster {
         {
             return;
         }
-        suspects.for_each(|about| {
-            cx.send(leader, ClusterMessage::Report { about, suspected: true }.into())
-        });
+
+        for about in suspects {
+            cx.send(leader, ClusterMessage::Report { about, suspected: true }.into());
+        }
         self.report_at = Some((cx.now.saturating_add(REPEAT), leader));
     }
 
@@ -271,12 +274,13 @@ impl Cluster {
         let (since, ask_at) = *self.roll_call.get_or_insert((cx.now, cx.now));
         if ask_at <= cx.now {
             self.roll_call = Some((since, cx.now.saturating_add(AGAIN)));
+
             let hosts = directory.nodes.iter().enumerate().filter(|(_, place)| !place.edge);
             let others =
                 hosts.map(|(index, _)| NodeId::from_index(index)).filter(|node| *node != self.node);
-            others.for_each(|node| {
-                cx.send(node, ClusterMessage::RequestVote { asked: cx.now }.into())
-            });
+            for node in others {
+                cx.send(node, ClusterMessage::RequestVote { asked: cx.now }.into());
+            }
         }
     }
 
@@ -288,13 +292,14 @@ impl Cluster {
         if waited >= AGAIN {
             return true;
         }
+
         waited >= view.configuration.placement.patience
             && view.peers.members().all(|node| self.reaches(node) || self.down.contains_key(&node))
             // So far it may lead only by the votes of an earlier roll call.
             && (!self.needs_votes(view.configuration) || self.is_followed(view, now))
     }
 
-    /// A node reports whether it suspects another one.
+    /// Records that the node `by` suspects the host `about`, or has withdrawn that suspicion.
     pub(crate) fn handle_report(
         &mut self,
         by: NodeId,
@@ -303,6 +308,7 @@ impl Cluster {
         now: Instant,
     ) {
         self.withdrawn.retain(|_, at| now.saturating_since(*at) < REORDERING);
+
         if !suspected {
             self.withdrawn.insert((about, by), now);
             if let Some(reporters) = self.reports.get_mut(&about) {
@@ -312,6 +318,7 @@ impl Cluster {
         } else if !self.withdrawn.contains_key(&(about, by)) {
             self.reports.entry(about).or_default().insert(by, now);
         }
+
         self.look_at = Some(now);
     }
 
@@ -351,12 +358,14 @@ impl Cluster {
     }
 
     /// Whether any node is suspected, or any agent waits for a new node.
-    fn anything_to_do(&self) -> bool {
+    fn has_pending_work(&self) -> bool {
         !self.down.is_empty() || !self.leaving.is_empty() || !self.reports.is_empty()
     }
 
-    /// Takes the decisions that are due. The moves are in `assignments`. If the leader is
-    /// appointed, the others have to agree on them, and they are not in the trace yet.
+    /// Runs one round of the cluster supervisor, and returns the moves that it orders.
+    ///
+    /// The moves are already applied to `assignments`. With an appointed leader the voters still
+    /// have to commit them, and they are not in the trace yet.
     pub(crate) fn on_timeout<M: From<ClusterMessage>>(
         &mut self,
         view: LeaderView<'_>,
@@ -365,15 +374,19 @@ impl Cluster {
     ) -> Vec<Order> {
         cx.charge(Component::Supervisor);
         self.look_at = None;
+
         self.forget_stale(view.configuration.placement.settle, cx.now);
-        self.note_down(view, assignments, cx.now);
+        self.update_down_hosts(view, assignments, cx.now);
         self.report(view, cx);
+
+        // The roll call tells the leader whether the silent hosts have failed or it is cut off.
         let placement = view.configuration.placement;
-        let abandoned = self.down.keys().any(|node| !assignments.agents_of(*node).is_empty());
-        let has_to_move = view.configuration.moves() && (abandoned || !self.leaving.is_empty());
-        let unproven = self.needs_votes(view.configuration) && !self.leads;
-        let mut moved = Vec::new();
-        if self.leadership.acts(cx.now) && (has_to_move || unproven) {
+        let has_stranded_replicas =
+            self.down.keys().any(|node| !assignments.agents_of(*node).is_empty());
+        let has_to_move =
+            view.configuration.moves() && (has_stranded_replicas || !self.leaving.is_empty());
+        let lacks_votes = self.needs_votes(view.configuration) && !self.leads;
+        if self.leadership.acts(cx.now) && (has_to_move || lacks_votes) {
             self.call_roll(view.directory, cx);
         } else {
             self.roll_call = None;
@@ -381,20 +394,23 @@ impl Cluster {
             self.refused.clear();
         }
         self.note_leadership(view, cx);
-        let all_answered = self.is_roll_complete(view, cx.now);
-        if all_answered && self.doubts_itself(view) {
+
+        let mut orders = Vec::new();
+        let is_roll_complete = self.is_roll_complete(view, cx.now);
+        if is_roll_complete && self.may_be_cut_off(view) {
             // When the other nodes can be reached again, they return one by one. None may be taken
             // for failed in the meantime.
             self.down.values_mut().for_each(|since| *since = cx.now);
-        } else if all_answered && has_to_move && self.leads {
-            moved = self.move_all(view, assignments, cx);
+        } else if is_roll_complete && has_to_move && self.leads {
+            orders = self.move_all(view, assignments, cx);
         }
-        let again = self.anything_to_do() || self.roll_call.is_some();
-        let again = again.then(|| cx.now.saturating_add(AGAIN.min(placement.patience)));
+
+        let keeps_polling = self.has_pending_work() || self.roll_call.is_some();
+        let next_poll = keeps_polling.then(|| cx.now.saturating_add(AGAIN.min(placement.patience)));
         let next_move = self.roll_call.and_then(|_| self.next_move(view, assignments, cx.now));
         self.look_at =
-            [again, next_move, self.leadership.deadline(cx.now)].into_iter().flatten().min();
-        moved
+            [next_poll, next_move, self.leadership.deadline(cx.now)].into_iter().flatten().min();
+        orders
     }
 
     /// Removes reports and requests that are no longer repeated: their sender may have failed, or
@@ -441,15 +457,18 @@ impl Cluster {
         )
     }
 
-    /// A node is taken for down while this node suspects it, or at least two others do. An absent
-    /// one is while it has agents.
-    fn note_down(&mut self, view: LeaderView<'_>, assignments: &Assignments, now: Instant) {
+    /// Updates which hosts count as down: those that this node suspects, or at least two others
+    /// do. A host that has left the cluster counts as down only while it is assigned replicas.
+    fn update_down_hosts(&mut self, view: LeaderView<'_>, assignments: &Assignments, now: Instant) {
         for index in 0..view.directory.nodes.len() {
             let node = NodeId::from_index(index);
+
             // A suspected node cannot withdraw its report, so its report does not count.
-            let speaks = |by: &&NodeId| !view.peers.suspects(**by);
-            let others = self.reports.get(&node).map_or(0, |by| by.keys().filter(speaks).count());
-            let is_silent = view.peers.suspects(node) || (others >= 2 && node != self.node);
+            let is_trusted = |by: &&NodeId| !view.peers.suspects(**by);
+            let reporters =
+                self.reports.get(&node).map_or(0, |by| by.keys().filter(is_trusted).count());
+            let is_silent = view.peers.suspects(node) || (reporters >= 2 && node != self.node);
+
             let is_down = if view.peers.is_absent(node) {
                 !assignments.agents_of(node).is_empty()
             } else {
@@ -464,7 +483,7 @@ impl Cluster {
     }
 
     /// Whether so many hosts seem down that this node is more likely cut off, or its monitor at fault.
-    fn doubts_itself(&self, view: LeaderView<'_>) -> bool {
+    fn may_be_cut_off(&self, view: LeaderView<'_>) -> bool {
         let guard = view.configuration.guard;
         let unreached = self.unreached(view.peers);
         let is_blind = guard.doubt_monitor && view.peers.suspected().exceeds(guard.majority);

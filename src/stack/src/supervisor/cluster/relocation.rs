@@ -19,7 +19,8 @@ use crate::supervisor::state;
 const CROWD: f64 = 10.0;
 
 impl Cluster {
-    /// Moves the replicas that are due, in `assignments`.
+    /// Moves the replicas of hosts that have been down for long enough, and those whose own node
+    /// has asked for a move. The moves are applied to `assignments`.
     pub(super) fn move_all<M>(
         &mut self,
         view: LeaderView<'_>,
@@ -27,17 +28,23 @@ impl Cluster {
         cx: &mut Context<'_, M>,
     ) -> Vec<Order> {
         let mut orders = Vec::new();
+
         for (node, since) in self.down.clone() {
             for agent in assignments.agents_of(node).into_owned() {
-                // No other leader disputes a planned move.
-                let is_held = (self.settling.contains_key(&agent)
-                    && !self.drained.contains_key(&agent))
-                    || (cx.now < self.returns_until && self.refused.contains_key(&agent));
+                // A replica that has just moved stays, since other nodes may see its host
+                // differently. No other leader disputes a planned move.
+                let is_settling =
+                    self.settling.contains_key(&agent) && !self.drained.contains_key(&agent);
+                let awaits_returns =
+                    cx.now < self.returns_until && self.refused.contains_key(&agent);
+                let is_held = is_settling || awaits_returns;
                 if cx.now.saturating_since(since) >= patience(agent, view) && !is_held {
                     orders.extend(self.move_one(agent, Cause::NodeDown, view, assignments, cx));
                 }
             }
         }
+
+        // A request is obsolete once its replica has left the node that made it.
         self.leaving.retain(|agent, request| assignments.node_of(*agent) == request.from);
         for (agent, request) in std::mem::take(&mut self.leaving) {
             match self.move_one(agent, request.cause, view, assignments, cx) {
@@ -47,6 +54,7 @@ impl Cluster {
                 None => _ = self.leaving.insert(agent, request),
             }
         }
+
         orders
     }
 
@@ -81,6 +89,8 @@ impl Cluster {
         let zone = directory.nodes[from.index()].zone;
         let zone_counts = self.down_in(zone, view);
         let zone_down = zone_counts.exceeds(view.configuration.guard.majority);
+
+        // A stateful replica cannot start elsewhere without its state.
         let place = &directory.services[service.index()];
         if place.stateful
             && !state::is_within_reach(agent, view.configuration.state, assignments, |node| {
@@ -90,6 +100,7 @@ impl Cluster {
             self.refuse(agent, None, cx);
             return None;
         }
+
         let replicas = &place.agents;
         let leaving = Leaving { node: from, zone: zone_down.then_some(zone), memory: place.memory };
         let mut candidates = self.candidates(service.index(), view, assignments);
@@ -97,35 +108,41 @@ impl Cluster {
         if is_lost_capacity {
             avoid_saturated(&mut candidates, view, cx.now);
         }
+
+        // Prefer a host without the old process, then any healthy one. A degraded host is used
+        // only to replace the stateless capacity of a host that is down.
         let choose =
             |among: &[Candidate]| placement::place(view.configuration.placement, leaving, among);
         let old_host = self.host_of_old_process(agent, view).filter(|_| place.stateful);
-        let free: Vec<_> =
+        let without_old_host: Vec<_> =
             candidates.iter().filter(|host| Some(host.node) != old_host).copied().collect();
         let last_resort =
             || choose(&self.with_degraded(&candidates, view.peers)).filter(|_| is_lost_capacity);
-        let to = choose(&free).or_else(|| choose(&candidates)).or_else(last_resort)?;
+        let to = choose(&without_old_host).or_else(|| choose(&candidates)).or_else(last_resort)?;
+
         let request =
             Request { agent, service, node: from, zone, destructive: true, isolating: false };
-        let healthy = replicas
+        let healthy: Vec<_> = replicas
             .iter()
             .copied()
-            .filter(|replica| view.peers.standing(*replica) != Standing::Out);
-        let healthy: Vec<_> = healthy.collect();
+            .filter(|replica| view.peers.standing(*replica) != Standing::Out)
+            .collect();
         // For a degraded disk, the agent's own node has weighed the harm of the move.
         let agent_serves = healthy.contains(&agent) && !is_disk_cause(cause);
         let replicas = Replicas { total: replicas.len() as u32, healthy: &healthy, agent_serves };
-        let others = self.reports.get(&from).map_or(0, SortedMap::len) as u32;
-        let believers = others + u32::from(view.peers.suspects(from));
+
+        let reporters = self.reports.get(&from).map_or(0, SortedMap::len) as u32;
+        let suspecting = reporters + u32::from(view.peers.suspects(from));
         let cluster = self.unreached(view.peers);
-        // If a node asks for its own agent to be moved, no quorum is needed: no other node knows
-        // the agent better.
-        let asked = cluster.all - cluster.of_them;
+        let reached = cluster.all - cluster.of_them;
+        // If a node asks for its own replica to be moved, no quorum is needed: no other node knows
+        // the replica better.
         let believers = if self.down.contains_key(&from) {
-            Count { of_them: believers, all: asked }
+            Count { of_them: suspecting, all: reached }
         } else {
             Count { of_them: 1, all: 1 }
         };
+
         let outlook = Outlook { cluster, zone: zone_counts, believers };
         match self.guard.ask(view.configuration.guard, request, replicas, outlook, cx.now) {
             Permission::Granted => {
@@ -136,11 +153,14 @@ impl Cluster {
                 return None;
             }
         }
+
         // The leader only orders the move; the new node carries it out.
         self.guard.ended(agent);
         self.drained.remove(&agent);
+
         let cause = if zone_down { Cause::ZoneDown } else { cause };
         let order = Order { agent, to, cause };
+        // An appointed leader's move enters the trace when the voters have committed it.
         if !self.leadership.is_appointed() {
             order.record(cx);
         }
@@ -186,7 +206,7 @@ impl Cluster {
         candidates.iter().map(|host| Candidate { alive: is_up(host.node), ..*host }).collect()
     }
 
-    /// The nodes as candidates for an agent of a service.
+    /// Describes every host as a placement candidate for a replica of `service`.
     pub(super) fn candidates(
         &self,
         service: usize,
@@ -200,13 +220,14 @@ impl Cluster {
                 let node = NodeId::from_index(index);
                 let agents = assignments.agents_of(node);
                 let service_of = |agent: &AgentId| directory.agents[agent.index()].service.index();
-                let used: u64 =
+                let memory_used: u64 =
                     agents.iter().map(|agent| directory.services[service_of(agent)].memory.0).sum();
+
                 Candidate {
                     node,
                     zone: place.zone,
                     alive: self.is_fit(node, view.peers),
-                    memory_free: Bytes(place.memory.0.saturating_sub(used)),
+                    memory_free: Bytes(place.memory.0.saturating_sub(memory_used)),
                     replicas: agents.iter().filter(|agent| service_of(agent) == service).count()
                         as u32,
                     load: (agents.len() as f64 / CROWD).min(1.0),
@@ -231,13 +252,14 @@ fn avoid_saturated(candidates: &mut Vec<Candidate>, view: LeaderView<'_>, now: I
     });
 }
 
-/// For how long its node must seem down before a replica is moved. Only the move of a stateful one
-/// has a cost: it interrupts writes, and cannot always be cancelled.
+/// The time for which its host must seem down before a replica is moved. Only the move of a
+/// stateful one has a cost: it interrupts writes, and cannot always be cancelled.
 fn patience(replica: AgentId, view: LeaderView<'_>) -> Duration {
     let service = view.directory.agents[replica.index()].service;
     let least = view.configuration.placement.patience;
     if !view.directory.services[service.index()].stateful {
         return least;
     }
+
     least.max(view.costs.of(service).wait(Loss::Whole, view.configuration.supervisor))
 }

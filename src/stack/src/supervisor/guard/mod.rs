@@ -200,7 +200,8 @@ pub struct Guard {
 }
 
 impl Guard {
-    /// May this recovery be made? `replicas` and `outlook` are what the asking node believes.
+    /// Decides whether a recovery may begin, and charges its budgets if so. `replicas` and
+    /// `outlook` are what the asking node believes.
     pub fn ask(
         &mut self,
         configuration: &GuardConfiguration,
@@ -212,20 +213,20 @@ impl Guard {
         if !configuration.enabled {
             return Permission::Granted;
         }
+
         self.under_way.retain(|_, until| now < *until);
         let refusal = self
-            .against_beliefs(configuration, request, outlook)
-            .or_else(|| self.against_blast(configuration, request, replicas))
-            .or_else(|| self.against_budget(configuration, request, now));
+            .check_beliefs(configuration, request, outlook)
+            .or_else(|| self.check_blast_radius(configuration, request, replicas))
+            .or_else(|| self.check_budgets(configuration, request, now));
         if let Some(refusal) = refusal {
             return Permission::Refused(refusal);
         }
-        for bucket in self
-            .nodes
-            .get_mut(&request.node)
-            .into_iter()
-            .chain(self.zones.get_mut(&(request.service, request.zone)))
-        {
+
+        // `check_budgets` has found a token in both buckets.
+        let node_bucket = self.nodes.get_mut(&request.node);
+        let zone_bucket = self.zones.get_mut(&(request.service, request.zone));
+        for bucket in node_bucket.into_iter().chain(zone_bucket) {
             bucket.tokens -= 1;
         }
         self.under_way.insert(request.agent, now.saturating_add(configuration.recovery_timeout));
@@ -244,7 +245,8 @@ impl Guard {
         self.under_way.remove(&agent);
     }
 
-    fn against_beliefs(
+    /// Refuses a recovery that is under way already, or that may rest on a false suspicion.
+    fn check_beliefs(
         &self,
         configuration: &GuardConfiguration,
         request: Request,
@@ -253,17 +255,21 @@ impl Guard {
         if self.under_way.contains_key(&request.agent) {
             return Some(Refusal::UnderWay);
         }
+
+        // If most of the cluster seems down, this node is more likely the one that is cut off.
         if request.destructive && outlook.cluster.exceeds(configuration.majority) {
             return Some(Refusal::CutOff);
         }
-        let doubtful = request.isolating
+
+        let needs_quorum = request.isolating
             || (request.destructive && outlook.zone.exceeds(configuration.majority));
-        (doubtful && !outlook.believers.exceeds(configuration.quorum)).then_some(Refusal::NoQuorum)
+        (needs_quorum && !outlook.believers.exceeds(configuration.quorum))
+            .then_some(Refusal::NoQuorum)
     }
 
-    /// Replicas that fail by themselves are recovered as they come, whatever the share; the limits
-    /// are on harm done on purpose.
-    fn against_blast(
+    /// Refuses to take down too many serving replicas. The limit does not apply to a replica that
+    /// has failed by itself, because its recovery takes no capacity away.
+    fn check_blast_radius(
         &self,
         configuration: &GuardConfiguration,
         request: Request,
@@ -272,6 +278,7 @@ impl Guard {
         if !replicas.agent_serves {
             return None;
         }
+
         // What the guard has permitted counts as down even if the asking node has not detected it
         // yet.
         let stays =
@@ -280,23 +287,28 @@ impl Guard {
         if others < configuration.healthy_left {
             return Some(Refusal::LastHealthy);
         }
+
         let down = replicas.total.saturating_sub(others);
         (down > configuration.down_max(replicas.total)).then_some(Refusal::BlastRadius)
     }
 
-    fn against_budget(
+    /// Refuses a recovery if the token bucket of its node, or of its service and zone, is empty.
+    fn check_budgets(
         &mut self,
         configuration: &GuardConfiguration,
         request: Request,
         now: Instant,
     ) -> Option<Refusal> {
-        let (burst, refill) = (configuration.node_burst, configuration.node_refill);
+        let burst = configuration.node_burst;
+        let refill = configuration.node_refill;
         let bucket = self.nodes.entry(request.node).or_insert_with(|| Bucket::full(burst, now));
         bucket.refill(burst, refill, now);
         if bucket.tokens == 0 {
             return Some(Refusal::NodeBudget(bucket.since.saturating_add(refill)));
         }
-        let (burst, refill) = (configuration.zone_burst, configuration.zone_refill);
+
+        let burst = configuration.zone_burst;
+        let refill = configuration.zone_refill;
         let bucket = self
             .zones
             .entry((request.service, request.zone))

@@ -179,30 +179,37 @@ impl Ladder {
         if !configuration.enabled {
             return Rung::Restart;
         }
+
         self.end_unverified(configuration, agent);
         let climb = self.agents.entry(agent).or_default();
         if climb.isolated {
             return Rung::Isolate;
         }
+
         climb.tried.retain(|(at, _)| now.saturating_since(*at) <= configuration.window);
         let (cause, above) = match climb.episode {
             Some(episode) => (cause::worse_of(episode.cause, cause), Some(episode.rung)),
             None => (cause, None),
         };
+
+        // Escalate to the first higher rung that is possible, has tries left and is not known to
+        // fail. Isolation is the last resort.
         let mut chosen = Rung::Isolate;
         for rung in
             rungs(cause).iter().copied().filter(|rung| above.is_none_or(|above| *rung > above))
         {
             let used = climb.tried.iter().filter(|(_, tried)| *tried == rung).count();
-            let left = used < configuration.limit(rung) as usize;
+            let has_tries_left = used < configuration.limit(rung) as usize;
             if possible(rung, available)
-                && left
+                && has_tries_left
                 && self.statistics.recommends(configuration, cause, rung)
             {
                 chosen = rung;
                 break;
             }
         }
+
+        // The previous episode is kept for `withdraw`, in case the guard refuses.
         climb.tried.push((now, chosen));
         climb.before = climb.episode.replace(Episode { cause, rung: chosen, recorded: false });
         climb.isolated = chosen == Rung::Isolate;

@@ -271,7 +271,8 @@ impl Lifecycle {
         false
     }
 
-    /// The process is ready, and its work may take `work_max`. False if that has crossed with a stop.
+    /// Handles the end of a startup. The process's work may take `work_max`. False if it is not
+    /// starting any more, because a stop has overtaken the event.
     pub(super) fn handle_ready<M>(
         &mut self,
         work_max: Duration,
@@ -282,6 +283,7 @@ impl Lifecycle {
         if self.state != (State::Pending { is_repair: false }) {
             self.start(cx.now);
         }
+
         let State::Starting { is_repair, .. } = self.state else { return false };
         self.handle_response(cx);
         self.serve(is_repair, work_max, supervisor, cx);
@@ -300,6 +302,7 @@ impl Lifecycle {
         self.serve(!is_verified, work_max, supervisor, cx);
     }
 
+    /// Puts a ready process into service; with `needs_proof`, a work probe verifies it first.
     fn serve<M>(
         &mut self,
         needs_proof: bool,
@@ -319,7 +322,7 @@ impl Lifecycle {
         };
     }
 
-    /// Takes the result of some work. True if that completes a verification.
+    /// Counts the result of a request or a work probe. True if that completes a verification.
     pub(super) fn handle_work(
         &mut self,
         work: Work,
@@ -337,6 +340,7 @@ impl Lifecycle {
                 *proof = Proof { due, give_up_at: due, successes: 0, retry_at };
             }
         }
+
         let is_proven = proof.successes >= supervisor.verify_successes;
         if is_proven {
             self.state =
@@ -369,17 +373,20 @@ impl Lifecycle {
         false
     }
 
-    /// The process has ended, of a `known` cause or by a crash. `None` if there was no process.
+    /// Handles the exit of the process, for a `known` cause or by a crash, and returns the next
+    /// step. `None` if there was no process.
     pub(super) fn handle_exit<M>(
         &mut self,
         known: Option<Cause>,
         cx: &mut Context<'_, M>,
     ) -> Option<Then> {
+        // An exit that the supervisor has not asked for is a failure.
         if self.is_alive() {
             let cause = known.unwrap_or(self.failure_or(Cause::Crash));
             self.record_failure(cause, cx);
             self.state = State::Stopping { then: Then::Decide(cause) };
         }
+
         let (State::Draining { then, .. } | State::Stopping { then }) = self.state else {
             return None;
         };
@@ -407,8 +414,8 @@ impl Lifecycle {
         self.has_process()
     }
 
-    /// A ready process counts as hung from now on. It is kept until `decide_at`, and a replacement
-    /// is asked for from `ask_at`.
+    /// Marks a ready process as hung. It is kept until `decide_at`, and a replacement is requested
+    /// from `ask_at` on.
     pub(super) fn keep_hung<M>(
         &mut self,
         decide_at: Option<Instant>,
@@ -434,6 +441,7 @@ impl Lifecycle {
             | State::Relocating { .. }
             | State::Isolated { .. } => return,
         };
+
         self.state = State::Hung { liveness, is_verified, decide_at, ask_at };
     }
 
@@ -515,7 +523,8 @@ impl Lifecycle {
         Some(second.map_or(first, |second| second.min(first)))
     }
 
-    /// Does what is due. To be called again after each decision that it returns.
+    /// Sends the probes that are due, and returns the next decision to take. The caller repeats
+    /// this until it gets `None`.
     pub(super) fn on_timeout<M>(
         &mut self,
         supervisor: &SupervisorConfiguration,
@@ -525,6 +534,7 @@ impl Lifecycle {
         if self.deadline()? > now {
             return None;
         }
+
         match &mut self.state {
             State::Starting { since, .. } => Some(Due::Start(now.saturating_since(*since))),
             State::Verifying { liveness, proof } => {
@@ -534,6 +544,7 @@ impl Lifecycle {
                 if proof.give_up_at <= now {
                     return Some(Due::Unverified);
                 }
+
                 liveness.probe(self.replica, supervisor, cx);
                 proof.retry_at.take_if(|at| *at <= now)?;
                 cx.probe(self.replica, Probe::Work);
@@ -551,6 +562,8 @@ impl Lifecycle {
                     *ask_at = None;
                     return Some(Due::Decide(Cause::Hang));
                 }
+
+                // Probes go on, since a response shows that the hang was only a stall.
                 liveness.probe(self.replica, supervisor, cx);
                 ask_at.take_if(|at| *at <= now)?;
                 *ask_at = Some(now.saturating_add(ASK_INTERVAL));
@@ -605,6 +618,7 @@ impl Liveness {
         Liveness { probe_at: if supervisor.verify { first } else { Instant::MAX }, missed: 0 }
     }
 
+    /// Whether `probe_failures` liveness probes in a row have had no response within their period.
     fn has_failed(self, supervisor: &SupervisorConfiguration, now: Instant) -> bool {
         self.probe_at <= now && self.missed >= supervisor.probe_failures
     }
@@ -617,6 +631,7 @@ impl Liveness {
         cx: &mut Context<'_, M>,
     ) {
         if self.probe_at <= cx.now {
+            // A probe counts as missed until its response resets the count.
             self.missed = self.missed.saturating_add(1);
             self.probe_at = cx.now.saturating_add(supervisor.probe_every);
             cx.probe(replica, Probe::Liveness);

@@ -141,7 +141,8 @@ impl<M> Turn<'_, '_, M> {
                 && is_disk_cause(cause)
                 && self.can_hand_over()
                 && self.situation.monitors_all;
-            let mut again = self.after(RECHECK_INTERVAL);
+
+            let mut decide_again_at = self.after(RECHECK_INTERVAL);
             // An isolation would do more harm than the slowness.
             if !(rung == Rung::Isolate && is_only_slow) {
                 match self.ask_guard(cause, rung) {
@@ -151,7 +152,7 @@ impl<M> Turn<'_, '_, M> {
                         let situation = self.situation;
                         self.shared.guard.refund(situation.node, self.service, situation.zone());
                         self.shared.move_requests.push((self.id, cause));
-                        again = self.after(ASK_INTERVAL);
+                        decide_again_at = self.after(ASK_INTERVAL);
                     }
                     // To keep a replica that cannot write saves no capacity.
                     Permission::Refused(Refusal::LastHealthy | Refusal::BlastRadius)
@@ -164,20 +165,25 @@ impl<M> Turn<'_, '_, M> {
                     Permission::Refused(refusal) => {
                         refused = refused.or(Some(discriminant(&refusal)));
                         if let Refusal::NodeBudget(at) | Refusal::ZoneBudget(at) = refusal {
-                            again = at;
+                            decide_again_at = at;
                         }
                     }
                 }
             }
+
+            // The action has not begun here, so it must not count as an attempt on the ladder.
             self.shared.ladder.withdraw(self.id);
             self.shared.scripted.entry(self.id).and_modify(|scripted| scripted.postponed = true);
-            self.replica.lifecycle.decide_by(again);
+            self.replica.lifecycle.decide_by(decide_again_at);
         }
+
+        // A reason is recorded once, and not at every repetition.
         if refused.is_some() && std::mem::replace(&mut self.replica.refused, refused) != refused {
             self.cx.record(Record::RecoveryHeld(self.id));
         }
     }
 
+    /// Chooses the recovery action: the next rung of the ladder, unless a script overrules it.
     pub(super) fn choose(&mut self, cause: Cause) -> Rung {
         let situation = self.situation;
         let stateful = self.place.stateful;
@@ -188,6 +194,7 @@ impl<M> Turn<'_, '_, M> {
                 && (!stateful || situation.is_state_within_reach(self.id)),
             replica: stateful && !self.state_replicas().is_empty(),
         };
+
         let configuration = situation.configuration.ladder;
         let now = self.cx.now;
         let ladder = &mut self.shared.ladder;
@@ -208,6 +215,7 @@ impl<M> Turn<'_, '_, M> {
             actions: &actions,
             suggested,
         };
+
         let chosen =
             script.recover(&failure, &mut scripted.state, hms_script::Asker::of(self.cx, SCRIPT));
         let Ok(chosen) = chosen.inspect_err(|mistake| self.cx.abort(mistake)) else {
@@ -218,6 +226,7 @@ impl<M> Turn<'_, '_, M> {
         chosen.rung
     }
 
+    /// Asks the guard to permit an action, given what this node believes of the other replicas.
     fn ask_guard(&mut self, cause: Cause, rung: Rung) -> Permission {
         let situation = self.situation;
         let is_healthy = |other: &AgentId| {
@@ -225,6 +234,7 @@ impl<M> Turn<'_, '_, M> {
         };
         let healthy: Vec<_> = self.place.agents.iter().copied().filter(is_healthy).collect();
         let total = self.place.agents.len() as u32;
+
         let usage = self.replica.triage.usage;
         let lacks_handles = if healthy.len() as u32 >= situation.configuration.guard.healthy_left {
             usage.runs_out_of_handles
@@ -238,6 +248,7 @@ impl<M> Turn<'_, '_, M> {
             rung == Rung::Retry || self.has_standby() || (cause == Cause::Handles && lacks_handles);
         let is_running = matches!(self.replica.lifecycle.state(), State::Running { .. });
         let agent_serves = is_running && !is_harmless;
+
         let request = Request {
             agent: self.id,
             service: self.service,
@@ -253,11 +264,14 @@ impl<M> Turn<'_, '_, M> {
             believers: Count { of_them: 1, all: 1 },
         };
         let replicas = Replicas { total, healthy: &healthy, agent_serves };
+
+        // The replica's previous attempt must not block its next one.
         let guard = &mut self.shared.guard;
         guard.ended(self.id);
         guard.ask(situation.configuration.guard, request, replicas, outlook, self.cx.now)
     }
 
+    /// Begins a permitted recovery. Every action but `retry` stops the process first.
     fn begin(&mut self, cause: Cause, rung: Rung) {
         self.replica.refused = None;
         self.replica.lifecycle.begin_attempt(rung, cause, self.cx);
@@ -340,6 +354,7 @@ impl<M> Turn<'_, '_, M> {
         let Some(Attempt { rung, cause, .. }) = self.replica.lifecycle.attempt() else { return };
         let configuration = self.situation.configuration;
         let now = self.cx.now;
+
         match rung {
             Rung::Retry | Rung::Restart | Rung::Restore | Rung::Rebuild => {
                 self.replica.source = self.source(rung, cause);
@@ -357,6 +372,7 @@ impl<M> Turn<'_, '_, M> {
                 self.replica.lifecycle.isolate(until);
             }
         }
+
         self.shared.groups.leave(self.id, now);
     }
 

@@ -120,7 +120,7 @@ impl<M> Turn<'_, '_, M> {
         self.replica.lifecycle.keep_hung((!has_replacement).then_some(without), None, self.cx);
     }
 
-    /// The wait for a hung process has ended.
+    /// Chooses a recovery when the wait for a hung process ends, unless other replicas go first.
     pub(super) fn decide_hang(&mut self) {
         if self.cx.now < self.replica.reserve.until && self.is_kept_in_reserve() {
             self.replica.reserve.is_kept = true;

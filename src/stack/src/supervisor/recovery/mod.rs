@@ -273,8 +273,8 @@ impl Recovery {
         }
     }
 
-    /// Takes replicas in and starts each with its state from its source. Those that `were_moved`
-    /// here have to prove that they work.
+    /// Begins to supervise replicas, and starts each with the state from its source. Those that
+    /// `were_moved` here have to pass a verification.
     pub(crate) fn admit<M>(
         &mut self,
         replicas: &[(AgentId, StateSource)],
@@ -285,6 +285,7 @@ impl Recovery {
         let mut new: Vec<_> = replicas.iter().filter(|(id, _)| !self.supervises(*id)).collect();
         new.shared_sort_by_key(|(id, _)| *id);
         let is_first_process = !were_moved && std::mem::take(&mut self.awaits_set_up);
+
         let mut groups: SortedMap<_, Vec<_>> = SortedMap::new();
         for &(id, source) in new {
             let (service, place) = situation.service_of(id);
@@ -294,6 +295,7 @@ impl Recovery {
                 let is_set_up = situation.is_first_boot && !were_moved;
                 Box::new(Probes::new(probes, [draw.uniform(), draw.uniform()], is_set_up, cx.now))
             });
+
             let is_standby = situation.directory.leases().contains_key(&service);
             let replica = Replica {
                 lifecycle: Lifecycle::new(id, were_moved, cx.now),
@@ -306,10 +308,12 @@ impl Recovery {
                 holds: Holds { is_standby, ..Holds::default() },
                 refused: None,
             };
+
             self.replicas.insert(id, replica);
             self.shared.gate.ask(id, place.needs.clone(), cx.now);
             groups.entry(service).or_default().push(id);
         }
+
         for (service, group) in groups {
             self.shared.groups.add(&group, &situation.configuration.supervisor_of(service), cx);
         }
@@ -453,7 +457,7 @@ impl Recovery {
         replicas.chain(groups).chain(self.shared.gate.deadline(configuration.guard)).min()
     }
 
-    /// Does what is due.
+    /// Handles the timers of the replicas and of their restart groups.
     pub(crate) fn on_timeout<M>(&mut self, situation: &Situation<'_>, cx: &mut Context<'_, M>) {
         let is_enabled = situation.configuration.supervisor.enabled;
         let is_due =
@@ -462,6 +466,7 @@ impl Recovery {
         for id in due.collect::<SmallVec<[_; 16]>>() {
             self.turn(id, situation, cx, |turn| turn.on_timeout());
         }
+
         while is_enabled && self.shared.groups.on_timeout(cx.now) {
             self.proceed(situation, cx);
         }
@@ -484,6 +489,7 @@ impl Recovery {
                 }
             }
         }
+
         let is_ready = |service| situation.peers.has_ready(service);
         while situation.runs && self.waits() {
             let released =
@@ -518,6 +524,7 @@ impl Recovery {
             is_removed: false,
         };
         act(&mut turn);
+
         // For the guard, a recovery is under way as long as its attempt.
         if turn.replica.lifecycle.attempt().is_none() {
             turn.shared.guard.ended(id);

@@ -44,10 +44,12 @@ impl<M> Turn<'_, '_, M> {
         self.shared.gate.ask(self.id, self.place.needs.clone(), self.cx.now);
     }
 
+    /// Starts the replica's process, now that the gate has released it.
     pub(super) fn start(&mut self) {
         if !self.replica.lifecycle.start(self.cx.now) {
             return self.shared.gate.ended(self.id);
         }
+
         if let Some(probes) = &mut self.replica.probes {
             probes.started(self.cx.now);
         }
@@ -110,6 +112,7 @@ impl<M> Turn<'_, '_, M> {
         work.mul_f64(self.situation.configuration.latency_ratio)
     }
 
+    /// Learns how long the startup took, and lets the next replica start.
     fn handle_ready(&mut self) {
         let work_max = self.work_max();
         let lifecycle = &mut self.replica.lifecycle;
@@ -119,9 +122,12 @@ impl<M> Turn<'_, '_, M> {
         if !lifecycle.handle_ready(work_max, &self.supervisor, self.cx) {
             return;
         }
+
+        // Without a verification to wait for, readiness completes the recovery.
         if lifecycle.runs() && lifecycle.attempt().is_some() {
             self.recovered();
         }
+
         self.replica.source = StateSource::Local;
         self.shared.gate.ended(self.id);
         self.shared.groups.started(self.id, self.cx.now);
@@ -133,21 +139,25 @@ impl<M> Turn<'_, '_, M> {
         }
     }
 
+    /// Completes the recovery that is under way.
     pub(super) fn recovered(&mut self) {
         self.shared.ladder.verified(self.situation.configuration.ladder, self.id);
         self.replica.lifecycle.complete_attempt(self.cx);
         self.replica.refused = None;
-        // What the checks have found meanwhile was not acted upon.
+
+        // Symptoms that appeared during the recovery have not been acted on yet.
         if !self.symptoms().is_empty() {
             self.decide_after(RECHECK_INTERVAL);
         }
     }
 
+    /// Runs the replica's probes, and takes each decision that its life cycle says is due.
     pub(super) fn on_timeout(&mut self) {
         if let Some(probes) = &mut self.replica.probes {
             let actions = probes.on_timeout(self.cx.now);
             actions.into_iter().flatten().for_each(|action| self.act_on_probe(action));
         }
+
         while self.supervisor.enabled
             && let Some(due) = self.replica.lifecycle.on_timeout(&self.supervisor, self.cx)
         {
