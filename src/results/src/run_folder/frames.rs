@@ -215,10 +215,12 @@ fn latencies(run_id: &str, inputs: &Inputs, records: &[LoadRecord]) -> DataFrame
     frame.finish()
 }
 
+/// The incidents table: one row for each fault, with its detection, recovery and effect on clients.
 fn incidents(run_id: &str, outcome: &Outcome, run: &Run) -> DataFrame {
-    let length = run.duration;
+    let run_length = run.duration;
     let rows = || outcome.incidents.iter();
     let nanos = |instant: Option<Instant>| instant.map(Instant::as_nanos);
+
     let mut frame = FrameBuilder::new(Table::Incidents, outcome.incidents.len());
     frame.same_text("run_id", run_id);
     frame.ids("fault", rows().map(|incident| incident.fault.0));
@@ -227,6 +229,7 @@ fn incidents(run_id: &str, outcome: &Outcome, run: &Run) -> DataFrame {
     frame.texts("victims", rows().map(|incident| incident.victims.as_str()));
     frame.integers("start_ns", rows().map(|incident| incident.start.as_nanos()));
     frame.integers_maybe("end_ns", rows().map(|incident| nanos(incident.end)));
+
     frame.integers_maybe("detected_ns", rows().map(|incident| nanos(incident.detected)));
     frame.ids_maybe("detector", rows().map(|incident| incident.detector.map(|node| node.0)));
     frame.integers("actions", rows().map(|incident| u64::from(incident.actions)));
@@ -241,6 +244,7 @@ fn incidents(run_id: &str, outcome: &Outcome, run: &Run) -> DataFrame {
         rows().map(|incident| incident.detected_as.map(DetectionKind::name)),
     );
     frame.texts_maybe("cause", rows().map(|incident| incident.cause.map(Cause::name)));
+
     frame.integers_maybe("restored_ns", rows().map(|incident| nanos(incident.restored)));
     frame.integers_maybe("reachable_ns", rows().map(|incident| nanos(incident.reachable)));
     frame.floats_maybe(
@@ -255,27 +259,49 @@ fn incidents(run_id: &str, outcome: &Outcome, run: &Run) -> DataFrame {
     frame.integers_maybe("suffered_ns", rows().map(|incident| nanos(incident.suffered)));
     frame.floats_maybe(
         "client_outage_s",
-        rows().map(|incident| Some(seconds(incident.client_outage(length)))),
+        rows().map(|incident| Some(seconds(incident.client_outage(run_length)))),
     );
+
+    // These columns count a censored time as the length of the run. Leaving it out would make a
+    // stack look better for detecting less.
     let counted = |read: fn(&Incident, Duration) -> Option<Duration>| {
-        let counts = |incident: &&Incident| incident.is_judged(run);
+        let is_judged = |incident: &&Incident| incident.is_judged(run);
         rows().map(move |incident| {
-            Some(incident).filter(counts).and_then(|incident| read(incident, length)).map(seconds)
+            Some(incident)
+                .filter(is_judged)
+                .and_then(|incident| read(incident, run_length))
+                .map(seconds)
         })
     };
     frame.floats_maybe("detection_counted_s", counted(Incident::detection_or_worst));
     frame.floats_maybe("recovery_counted_s", counted(Incident::recovery_or_worst));
     frame.floats_maybe("service_recovery_counted_s", counted(Incident::service_recovery_or_worst));
+
     let restorations = || rows().map(|incident| incident.restoration);
-    frame.floats_maybe("restore_s", restorations().map(|one| Some(seconds(one.time))));
-    frame.flags_maybe("restore_censored", restorations().map(|one| Some(one.is_censored)));
+    frame.floats_maybe(
+        "restore_s",
+        restorations().map(|restoration| Some(seconds(restoration.time))),
+    );
+    frame.flags_maybe(
+        "restore_censored",
+        restorations().map(|restoration| Some(restoration.is_censored)),
+    );
     frame.floats_maybe(
         "restore_detecting_s",
-        restorations().map(|one| Some(seconds(one.detecting))),
+        restorations().map(|restoration| Some(seconds(restoration.detecting))),
     );
-    frame.floats_maybe("restore_deciding_s", restorations().map(|one| Some(seconds(one.deciding))));
-    frame.floats_maybe("restore_starting_s", restorations().map(|one| Some(seconds(one.starting))));
-    frame.integers_maybe("missed_requests", restorations().map(|one| Some(one.missed)));
+    frame.floats_maybe(
+        "restore_deciding_s",
+        restorations().map(|restoration| Some(seconds(restoration.deciding))),
+    );
+    frame.floats_maybe(
+        "restore_starting_s",
+        restorations().map(|restoration| Some(seconds(restoration.starting))),
+    );
+    frame.integers_maybe(
+        "missed_requests",
+        restorations().map(|restoration| Some(restoration.missed)),
+    );
     frame.flags_maybe("judged", rows().map(|incident| Some(incident.is_judged(run))));
     frame.finish()
 }

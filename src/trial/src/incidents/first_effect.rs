@@ -51,21 +51,24 @@ const FRAME_BYTES: f64 = 1_500.0;
 /// Pauses up to this length are not failures.
 const HARMLESS_PAUSE: Duration = Duration::from_millis(500);
 
-/// When the fault began to show; `None` if it never did.
+/// The instant of the fault's first effect, from which the time to detect counts; `None` if it had
+/// none.
 pub(super) fn first_effect(
     incident: &Incident,
     fault: &ScheduledFault,
     evidence: &Evidence<'_>,
 ) -> Option<Instant> {
     // A crash of hosts that are down counts too, unless they were suspected already (`known`).
-    let crash = matches!(fault.kind, FaultKind::Crash { .. });
-    let start = if crash { incident.start } else { incident.present? };
+    let is_crash = matches!(fault.kind, FaultKind::Crash { .. });
+    let start = if is_crash { incident.start } else { incident.present? };
+
     let after = |seconds: f64| {
         let at = start.saturating_add(Duration::from_secs_f64(seconds));
         incident.end.is_none_or(|end| at <= end).then_some(at)
     };
     let is_long = incident.end.is_none_or(|end| end - start > HARMLESS_PAUSE);
     let at_once = |holds: bool| holds.then_some(start);
+
     match &fault.kind {
         FaultKind::MemoryLeak { rate } => {
             let hosts =

@@ -226,7 +226,7 @@ impl Incident {
     }
 }
 
-/// What is true at a row of the trace.
+/// The ground truth at a row of the trace.
 struct Truth<'a> {
     places: &'a Placement,
     down: Down,
@@ -258,10 +258,13 @@ pub(crate) struct Evidence<'a> {
     pub(crate) persistence: &'a StateConfiguration,
 }
 
-/// Joins every fault of the schedule, and finds the outages of clients.
+/// Builds an incident for each fault, and finds the outages that clients saw.
 pub(crate) fn join(evidence: &Evidence<'_>) -> (Vec<Incident>, Vec<Outage>) {
     let mut incidents = follow_trace(evidence);
     let outages = outage::find(evidence, &mut incidents);
+
+    // The order matters: `with_phases` reads `shown`, and it and `recoveries_during` read what
+    // `outage::find` has filled in.
     for incident in &mut incidents {
         let fault = evidence.schedule.get(incident.fault);
         incident.shown = first_effect::first_effect(incident, fault, evidence);
@@ -270,10 +273,12 @@ pub(crate) fn join(evidence: &Evidence<'_>) -> (Vec<Incident>, Vec<Outage>) {
         incident.reachable = reachable::reachable(incident, evidence);
         incident.recoveries = recoveries_during(incident, evidence.recoveries);
     }
+
     (incidents, outages)
 }
 
-/// The incidents in the order of their faults, with what the trace says of detection and recovery.
+/// Replays the trace once, and returns the incidents in the order of their faults, with their
+/// detection and recovery.
 fn follow_trace(evidence: &Evidence<'_>) -> Vec<Incident> {
     let Evidence { scenario, schedule, places, trace, .. } = *evidence;
     let mut open: Vec<Open<'_>> = Vec::new();
@@ -281,15 +286,20 @@ fn follow_trace(evidence: &Evidence<'_>) -> Vec<Incident> {
     let absent = places.spares.iter().flatten().copied().collect();
     let mut truth = Truth { places, down: Down { absent, ..Down::default() } };
     let mut scalings = evidence.scalings.iter().peekable();
+
     for row in trace {
+        // Scalings are recorded apart from the trace, so they are merged in by time.
         while let Some(scaling) = scalings.next_if(|scaling| scaling.at <= row.at) {
             if scaling.exists {
                 truth.down.absent.remove(&scaling.agent);
             } else {
                 truth.down.absent.insert(scaling.agent);
-                open.iter_mut().for_each(|open| open.release(scaling.agent, scaling.at));
+                for incident in &mut open {
+                    incident.release(scaling.agent, scaling.at);
+                }
             }
         }
+
         if let TraceKind::FaultBegan(id) = row.kind {
             let fault = schedule.get(id);
             if fault.kind.facts().is_incident {
@@ -297,23 +307,29 @@ fn follow_trace(evidence: &Evidence<'_>) -> Vec<Incident> {
             }
             continue;
         }
+
+        // Incidents read the ground truth as it is after this row.
         truth.down.read(row);
         for incident in &mut open {
             incident.read(row, &truth);
         }
+
         let mut position = 0;
         while position < open.len() {
-            if open[position].listens(row.at) {
+            if open[position].needs_more_rows(row.at) {
                 position += 1;
             } else {
                 closed.push(open.swap_remove(position).incident);
             }
         }
     }
-    for mut open in open {
-        open.close(open.incident.start);
-        closed.push(open.incident);
+
+    // A fault without any effect may have had no later row that would have closed it.
+    for mut remaining in open {
+        remaining.close(remaining.incident.start);
+        closed.push(remaining.incident);
     }
+
     closed.shared_sort_by_key(|incident| incident.fault);
     closed
 }
@@ -366,6 +382,7 @@ impl Down {
         home.map_or(places.agents[agent.index()].node, |(_, node)| *node)
     }
 
+    /// Updates the ground truth with one row of the trace.
     fn read(&mut self, row: &TraceRow) {
         match row.kind {
             TraceKind::AgentStarting { agent, node } => {
@@ -375,7 +392,7 @@ impl Down {
             }
             TraceKind::NodeDown(node) => {
                 add(&mut self.nodes, node);
-                // What it believed is gone with it.
+                // A crashed node forgets its suspicions.
                 self.suspected.retain(|(by, _)| *by != node);
             }
             TraceKind::Stack { node, record: Record::Suspected(peer), .. } => {

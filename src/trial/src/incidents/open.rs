@@ -39,6 +39,8 @@ pub(super) struct Open<'a> {
 }
 
 impl<'a> Open<'a> {
+    /// Opens the incident of a fault that begins with the event `began`. `down` is the ground truth
+    /// just before it.
     pub(super) fn new(
         fault: &'a ScheduledFault,
         scenario: &Scenario,
@@ -53,27 +55,33 @@ impl<'a> Open<'a> {
             agents
         };
         let targeted = existing(agents.clone());
+
         let facts = fault.kind.facts();
         let run_end = Instant::ZERO + scenario.run.duration;
-        let hang = matches!(fault.kind, FaultKind::Hang);
+        let is_hang = matches!(fault.kind, FaultKind::Hang);
+
         // Two crashes can affect the same hosts: these are not back before both are repaired.
-        let crash = matches!(fault.kind, FaultKind::Crash { .. });
+        let is_crash = matches!(fault.kind, FaultKind::Crash { .. });
         let down_nodes: Vec<_> =
-            nodes.iter().copied().filter(|node| crash && down.nodes.contains(node)).collect();
+            nodes.iter().copied().filter(|node| is_crash && down.nodes.contains(node)).collect();
         let down_agents: Vec<_> = targeted
             .iter()
             .copied()
             .filter(|agent| {
-                crash && down.agents.contains(agent) && down_nodes.contains(&home(*agent))
+                is_crash && down.agents.contains(agent) && down_nodes.contains(&home(*agent))
             })
             .collect();
-        let still = |node: &NodeId| down.nodes.contains(node) || down.paused.contains(node);
-        let known = (crash || matches!(fault.kind, FaultKind::Pause))
-            && nodes
-                .iter()
-                .all(|node| still(node) && down.suspected.iter().any(|(_, peer)| peer == node));
+
+        // A fault leaves nothing to detect if its hosts are suspected already, or if its replicas
+        // have no process.
+        let is_stopped = |node: &NodeId| down.nodes.contains(node) || down.paused.contains(node);
+        let known = (is_crash || matches!(fault.kind, FaultKind::Pause))
+            && nodes.iter().all(|node| {
+                is_stopped(node) && down.suspected.iter().any(|(_, peer)| peer == node)
+            });
         let finds_no_process = matches!(fault.victims, Victims::Agents(_))
             && !down.processes.iter().any(|(agent, _)| targeted.contains(agent));
+
         let incident = Incident {
             fault: fault.id,
             name: fault.name.clone(),
@@ -97,8 +105,8 @@ impl<'a> Open<'a> {
             cause: None,
             nodes: nodes.clone(),
             affected: existing(harmed_from(fault, scenario, places, &home)),
-            downed: if hang { targeted.clone() } else { down_agents.clone() },
-            freed: (!hang).then_some(fault.start),
+            downed: if is_hang { targeted.clone() } else { down_agents.clone() },
+            freed: (!is_hang).then_some(fault.start),
             actions: 0,
             recovered: None,
             verified: None,
@@ -111,18 +119,19 @@ impl<'a> Open<'a> {
             recoveries: Vec::new(),
             restoration: Restoration { kind: facts.class, ..Restoration::default() },
         };
+
         Open {
             incident,
-            stuck: if hang { targeted } else { Vec::new() },
+            stuck: if is_hang { targeted } else { Vec::new() },
             nodes,
             agents,
             fault,
             aftermath: facts.aftermath,
             // A hang lasts while replicas are stuck, since a restart ends it.
-            active: !facts.is_instantaneous && !hang,
+            active: !facts.is_instantaneous && !is_hang,
             stopping: Vec::new(),
             began,
-            crash,
+            crash: is_crash,
             down_nodes,
             unserved: down_agents.clone(),
             down_agents,
@@ -130,12 +139,14 @@ impl<'a> Open<'a> {
         }
     }
 
+    /// Updates the incident with one row of the trace.
     pub(super) fn read(&mut self, row: &TraceRow, truth: &Truth<'_>) {
         // The immediate effects of a fault are in the rows of its own event; without any, it was
         // over when it began.
         if row.seq != self.began {
             self.close(self.incident.start);
         }
+
         if matches!(row.kind, TraceKind::AgentStarting { agent, .. } if self.active && self.agents.contains(&agent))
         {
             self.incident.finds_no_process = false;
@@ -151,7 +162,7 @@ impl<'a> Open<'a> {
                 self.free(row.at);
             }
             TraceKind::NodeDown(node) => {
-                // What a node believed before its crash is gone with it.
+                // A crashed node forgets its suspicions.
                 self.suspicions.retain(|(by, _)| *by != node);
                 if self.crash && self.nodes.contains(&node) {
                     add(&mut self.down_nodes, node);
@@ -187,7 +198,7 @@ impl<'a> Open<'a> {
             TraceKind::AgentDown { agent, fault, .. } if self.agents.contains(&agent) => {
                 remove(&mut self.stuck, agent);
                 self.free(row.at);
-                if self.may_have_done(fault) {
+                if self.may_have_caused_exit(fault) {
                     add(&mut self.incident.downed, agent);
                     add(&mut self.down_agents, agent);
                     add(&mut self.unserved, agent);
@@ -216,6 +227,7 @@ impl<'a> Open<'a> {
             | TraceKind::Received { .. }
             | TraceKind::Attempt { .. } => {}
         }
+
         if row.seq != self.began {
             self.close(row.at);
         }
@@ -250,11 +262,12 @@ impl<'a> Open<'a> {
 
     /// Whether the end of an agent belongs to this incident: this fault did it or may have led to
     /// it, and it was not over.
-    fn may_have_done(&self, fault: Option<FaultId>) -> bool {
+    fn may_have_caused_exit(&self, fault: Option<FaultId>) -> bool {
         self.incident.recovered.is_none() && fault.is_none_or(|fault| fault == self.incident.fault)
     }
 
-    /// Notes that nothing of the fault is left, and that all agents serve again, if that is so.
+    /// Sets `recovered` once nothing of the fault is left, and `verified` once every replica that
+    /// went down has also served a request.
     pub(super) fn close(&mut self, at: Instant) {
         let nothing_left = !self.active
             && self.stuck.is_empty()
@@ -265,6 +278,7 @@ impl<'a> Open<'a> {
         if nothing_left && self.incident.recovered.is_none() {
             self.incident.recovered = Some(at);
         }
+
         if self.incident.recovered.is_some()
             && self.unserved.is_empty()
             && self.incident.verified.is_none()
@@ -274,7 +288,7 @@ impl<'a> Open<'a> {
     }
 
     /// Whether a record may still concern this incident.
-    pub(super) fn listens(&self, at: Instant) -> bool {
+    pub(super) fn needs_more_rows(&self, at: Instant) -> bool {
         self.incident.verified.is_none()
             || (self.incident.detected.is_none() && self.has_detectable_aftermath(None, at))
     }
@@ -284,6 +298,8 @@ impl<'a> Open<'a> {
         self.aftermath.is_some_and(|aftermath| is_detectable(aftermath, seen, elapsed))
     }
 
+    /// Applies a record of the stack on `node`: a suspicion, a recovery action or another symptom.
+    /// `justified` says whether the ground truth agrees with it.
     fn handle_record(
         &mut self,
         node: NodeId,
@@ -293,6 +309,7 @@ impl<'a> Open<'a> {
         truth: &Truth<'_>,
     ) {
         let seen = seen(record);
+
         // Once nothing of the fault is left, symptoms belong to other faults, except for lasting
         // damage that some kinds leave.
         if self.incident.recovered.is_some() {
@@ -304,16 +321,18 @@ impl<'a> Open<'a> {
             }
             return;
         }
+
         match record {
             // A host that is down is suspected for its crash.
             Record::Suspected(peer) if !self.crash && truth.down.nodes.contains(&peer) => return,
             Record::Suspected(peer) if self.nodes.contains(&peer) => {
+                // A false positive after the fault has passed does not belong to it.
                 if !self.active && !justified && self.down_nodes.is_empty() {
                     return;
                 }
                 self.suspicions.push((node, peer));
             }
-            Record::Trusted(peer) => self.suspicions.retain(|known| *known != (node, peer)),
+            Record::Trusted(peer) => self.suspicions.retain(|suspicion| *suspicion != (node, peer)),
             Record::RecoveryStarted { agent, rung, cause, .. } if self.agents.contains(&agent) => {
                 self.incident.actions += 1;
 
@@ -326,6 +345,7 @@ impl<'a> Open<'a> {
             }
             _ => {}
         }
+
         if let Some(seen) = seen.filter(|seen| self.concerns(seen, truth)) {
             self.note_detection(node, seen, at);
         }
@@ -334,7 +354,8 @@ impl<'a> Open<'a> {
     /// Whether a symptom concerns a target of the fault (the table of [`super::detection`]).
     fn concerns(&self, seen: &Seen, truth: &Truth<'_>) -> bool {
         let places = truth.places;
-        let harmed = |agent: &AgentId| self.incident.affected.contains(agent);
+        let is_affected = |agent: &AgentId| self.incident.affected.contains(agent);
+
         match (seen.kind, seen.subject) {
             (DetectionKind::NodeDegradation, Subject::Node(node))
                 if shows_at_the_host(seen.cause) =>
@@ -345,13 +366,16 @@ impl<'a> Open<'a> {
             (_, Subject::Node(node)) => self.nodes.contains(&node),
             (DetectionKind::Failure, Subject::Agent(agent)) => {
                 self.agents.contains(&agent)
-                    || (matches!(self.fault.kind, FaultKind::Poison { .. }) && harmed(&agent))
+                    || (matches!(self.fault.kind, FaultKind::Poison { .. }) && is_affected(&agent))
             }
-            (_, Subject::Agent(agent)) => harmed(&agent),
-            (_, Subject::Service(service)) => places.by_service[service.index()].iter().any(harmed),
+            (_, Subject::Agent(agent)) => is_affected(&agent),
+            (_, Subject::Service(service)) => {
+                places.by_service[service.index()].iter().any(is_affected)
+            }
         }
     }
 
+    /// Records the first detection; later ones are ignored.
     fn note_detection(&mut self, node: NodeId, seen: Seen, at: Instant) {
         if self.incident.detected.is_none() {
             self.incident.detected = Some(at);

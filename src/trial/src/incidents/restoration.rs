@@ -83,38 +83,51 @@ impl Restoration {
     }
 }
 
-/// The incident's restoration with its time to detect, and with the parts of its time.
+/// Adds the time to detect to the incident's restoration, and splits its time to restore service
+/// into three phases: detecting, deciding and starting.
 pub(super) fn with_phases(incident: &Incident, evidence: &Evidence<'_>) -> Restoration {
-    let found = incident.restoration;
-    let restored = incident.start + found.time;
-    let is_hit = |agent: AgentId| {
+    let restoration = incident.restoration;
+    let restored = incident.start + restoration.time;
+    let is_affected = |agent: AgentId| {
         let service = evidence.places.agents[agent.index()].service;
-        incident.affected.contains(&agent) && found.service.is_none_or(|hit| hit == service)
+        incident.affected.contains(&agent)
+            && restoration.service.is_none_or(|worst_hit| worst_hit == service)
     };
-    let first = evidence.trace.partition_point(|row| row.at < incident.start);
-    let started = evidence.trace[first..]
+
+    // Deciding ends when an affected replica begins to start, or with the outage if none does.
+    let first_row = evidence.trace.partition_point(|row| row.at < incident.start);
+    let started = evidence.trace[first_row..]
         .iter()
         .take_while(|row| row.at < restored)
-        .find(|row| matches!(row.kind, TraceKind::AgentStarting { agent, .. } if is_hit(agent)))
+        .find(
+            |row| matches!(row.kind, TraceKind::AgentStarting { agent, .. } if is_affected(agent)),
+        )
         .map_or(restored, |row| row.at);
+
+    // Detecting ends with the alarm that led to the recovery. A `retry` only waits, so it does not
+    // count as a recovery.
     let recovery = evidence.recoveries.iter().find(|recovery| {
         recovery.rung != Rung::Retry
             && (incident.start..=started).contains(&recovery.start)
-            && is_hit(recovery.agent)
+            && is_affected(recovery.agent)
     });
     let until = recovery.map_or(started, |recovery| recovery.start);
-    let last = evidence.trace.partition_point(|row| row.at <= until);
-    let alarm = decisive_alarm(incident, recovery, &evidence.trace[first..last]);
+    let end_row = evidence.trace.partition_point(|row| row.at <= until);
+    let alarm = decisive_alarm(incident, recovery, &evidence.trace[first_row..end_row]);
     let detected = alarm.map_or(started, |at| at.clamp(incident.start, started));
-    let rest = evidence.timeline.end.saturating_since(incident.shown.unwrap_or(incident.start));
-    let detection = incident.detection_or_worst(rest);
+
+    // The time to detect of an undetected fault is censored at the end of the run.
+    let rest_of_run =
+        evidence.timeline.end.saturating_since(incident.shown.unwrap_or(incident.start));
+    let detection = incident.detection_or_worst(rest_of_run);
+
     Restoration {
         detection,
         is_undetected: detection.is_some() && incident.detected.is_none(),
         detecting: detected - incident.start,
         deciding: started - detected,
         starting: restored - started,
-        ..found
+        ..restoration
     }
 }
 
@@ -135,6 +148,7 @@ fn decisive_alarm(
         };
         is_about_fault.then_some((row.at, alarm))
     });
+
     let stops_host = matches!(incident.restoration.kind, FaultClass::HostCrash | FaultClass::Pause);
     match recovery.map(|recovery| recovery.cause) {
         None if !stops_host => incident.detected,
