@@ -52,20 +52,24 @@ pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResu
         let refusal = "this campaign compares algorithms: run it with `hms evolve`";
         return Err(SearchError::Request(refusal.to_owned()));
     }
+
     let began = Instant::now();
     let pace = announce(plan, options).and_then(|pace| pace.if_uneven(plan));
-    // Before a folder is made, which would hold nothing.
+
+    // This check comes before the folder is made, so that a refusal leaves no empty one.
     if plan.method.needs_failures {
         let cache = Cache::new();
         let table = table(&cache, options)?;
         let refusal = refuse_if_nothing_fails(plan, &table);
         check_workers(&table).and(refusal)?;
     }
+
     let campaign = plan.campaign().map(|campaign| campaign.text.as_str());
     inheritance::take_over(options.out, plan, options.opening).map_err(EvolveError::from)?;
     let folder = Folder::take(&plan.identity(), campaign, options.out, options.opening)?;
     files::begin(&folder.path, plan).map_err(EvolveError::from)?;
     let inherited = inheritance::inherited(&folder.path, plan, options.opening)?;
+
     let SearchOptions { time, watch, .. } = *options;
     let is_late =
         || plan.method.stops_at_time_limit && time.is_some_and(|time| began.elapsed() >= time);
@@ -76,6 +80,8 @@ pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResu
         run.perform(&plan.stages)?;
         Ok(run)
     });
+
+    // The time limit and the user both interrupt through `watch`. Only the clock tells them apart.
     let Err(SearchError::Folder(EvolveError::Interrupted)) = result else { return result };
     let best = files::best_so_far(&folder.path);
     let folder = folder.path.clone();
@@ -114,6 +120,7 @@ pub(crate) fn run_in(
     let cache = Cache::open(&folder.join(TRIAL_LOG), &ProgramId::here(options.build))
         .map_err(EvolveError::from)?;
     let table = table(&cache, options)?;
+
     let store = |run: &Run<'_>| Ok(record(folder, run)?);
     let surroundings = Surroundings {
         folder,
@@ -124,11 +131,13 @@ pub(crate) fn run_in(
     let run = table.fill_idle_cores(&last_runs_of_baseline(plan), || {
         work(Trials::new(plan, &table), surroundings)
     });
+
     // A search that was interrupted relies on the log, so a failure to write it comes first.
     if let Some(error) = cache.take_error() {
         return Err(EvolveError::from(error).into());
     }
     check_workers(&table)?;
+
     let (trials_run, trials_known) = cache.computed_and_known();
     let mut run = run?;
     let mut result =
@@ -136,16 +145,20 @@ pub(crate) fn run_in(
     if let Some(study) = &mut result.study {
         study.trials_known = trials_known;
     }
-    if plan.sizes.are_scaled() && options.workers.is_none() && 2 * trials_run > result.effort.trials
-    {
+
+    // CPU times say nothing about trials that came from the log, or ran on other machines.
+    let ran_mostly_here = options.workers.is_none() && 2 * trials_run > result.effort.trials;
+    if plan.sizes.are_scaled() && ran_mostly_here {
         let times = table.times_as_csv();
         hms_inputs::files::replace(&folder.join(BATCHES), times.as_bytes())
             .map_err(EvolveError::from)?;
     }
+
     write_result(folder, &run, &result)?;
     Ok(result)
 }
 
+/// Writes the table of finalists, and then the files that complete the folder.
 fn write_result(folder: &Path, run: &Run<'_>, result: &SearchResult) -> Result<(), EvolveError> {
     tables::write_finalists(folder, &run.trials, &run.finalists, &run.names(), &result.front)?;
     files::write(folder, run.plan, result)
@@ -156,6 +169,7 @@ fn record(folder: &Path, run: &Run<'_>) -> Result<(), EvolveError> {
     if let Some(result) = &run.result {
         return write_result(folder, run, result);
     }
+
     if run.search.generation() > 0 {
         files::write_best_so_far(folder, run.plan, run.search.leader())?;
     }
@@ -178,6 +192,7 @@ pub(crate) fn check_workers(table: &Table<'_>) -> Result<(), SearchError> {
 fn last_runs_of_baseline(plan: &SearchPlan) -> Vec<(Inputs, Size)> {
     // The baseline is fixed from the start, and only the verdict reads these trials.
     let held_out = plan.seeds.held_out(BASELINE, 0, plan.seeds.held_out_min);
+
     let mut runs = Vec::new();
     for (sample, size) in [
         (plan.seeds.validation_sample(), plan.sizes.survivors),

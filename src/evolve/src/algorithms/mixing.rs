@@ -7,7 +7,8 @@
 //! 2. **Crossover.** The best member gets the remedies of the others, one after another. Each child
 //!    is evaluated before the next is made, so a remedy stays only if it helps beside those before
 //!    it. This is optimal mixing (Thierens and Bosman 2011), with [`Remedies`] as its linkage model.
-//! 3. **Selection.** The best [`POPULATION`] feasible candidates survive.
+//! 3. **Survival.** The best [`POPULATION`] feasible candidates among parents and children survive
+//!    (elitist truncation selection).
 //!
 //! A caller may stop the evaluation of a poor child early, and tell a loss of NaN. Such a mutant can
 //! be handed out again later.
@@ -22,15 +23,15 @@ use crate::genome::ChangeList;
 use crate::operators::Applied;
 use crate::scores::{Measured, Scores};
 
-/// The members of the population.
+/// The size of the population.
 pub const POPULATION: usize = 6;
 /// The names of the operators, by [`Applied::operator`].
 pub const OPERATORS: [&str; 6] = ["add", "adjust", "move", "remove", "crossover", "reuse"];
-/// Each try makes a mutation so many times as likely. Its second try then comes after about four
-/// other mutations of the same remedy.
+/// Each try multiplies the priority of a mutation by this factor. Its second try then comes after
+/// about four other mutations of the same remedy.
 const RETRY_WEIGHT: f64 = 0.2;
 
-/// What is known of a problem.
+/// The problem's side of the algorithm: which genes form a remedy, and how each remedy can mutate.
 pub trait Remedies {
     /// The number of remedies.
     fn count(&self) -> usize;
@@ -45,7 +46,7 @@ pub trait Remedies {
     fn mutants(&self, parent: &ChangeList, remedy: usize) -> Vec<ChangeList>;
 
     /// Makes a child valid, and adds what its new changes need; `None` if it may not be evaluated.
-    /// The same mutation has had so many `tries` before.
+    /// `tries` counts the earlier tries of the same mutation.
     fn complete(&self, child: &ChangeList, parent: &ChangeList, tries: u32) -> Option<ChangeList>;
 
     /// The changes of a candidate that belong to one remedy.
@@ -83,9 +84,9 @@ struct Child {
     operator: Operator,
 }
 
-/// Remedies of a member that the best one has yet to try.
+/// A pending crossover: the remedies that the best member is to take from a donor.
 #[derive(Clone, Debug)]
-struct Gift {
+struct Donation {
     donor: ChangeList,
     remedies: BTreeSet<usize>,
 }
@@ -95,7 +96,7 @@ struct Gift {
 pub struct OptimalMixing<R> {
     remedies: R,
     rng: Rng,
-    /// The mutants of a generation, and the most children of its crossovers.
+    /// The number of mutants in a generation, and the most crossovers.
     mutants: usize,
     crossovers: usize,
 
@@ -106,25 +107,29 @@ pub struct OptimalMixing<R> {
     earlier_best: Option<ChangeList>,
     generation: u64,
 
-    /// All that were handed out, by id.
+    /// All candidates that were handed out, by id.
     candidates: Vec<Child>,
+    /// The number by which an [`Origin`] refers to each candidate.
     names: BTreeMap<ChangeList, u64>,
-    /// Those whose evaluation was complete.
+    /// The candidates whose evaluation was complete. None of them is handed out again.
     measured: BTreeSet<ChangeList>,
+    /// The ids that were handed out, and have no result yet.
     outstanding: BTreeSet<u64>,
+    /// The children that have yet to be handed out.
     waiting: VecDeque<Child>,
 
     /// How often each form of each remedy was tried by a mutation.
     tries: BTreeMap<(usize, ChangeList), u32>,
     has_mutated: bool,
     /// The crossovers that are left in this generation; `None` before the first.
-    gifts: Option<VecDeque<Gift>>,
+    donations: Option<VecDeque<Donation>>,
     /// The forms of remedies that the best member has had or was offered.
     offered: BTreeSet<ChangeList>,
 }
 
 impl<R: Remedies> OptimalMixing<R> {
-    /// An algorithm whose generations have so many `mutants`, and up to so many `crossovers`.
+    /// An algorithm that makes `mutants` mutations and at most `crossovers` crossovers in each
+    /// generation.
     pub fn new(remedies: R, mutants: usize, crossovers: usize, rng: Rng) -> Self {
         let mut algorithm = OptimalMixing {
             remedies,
@@ -142,19 +147,19 @@ impl<R: Remedies> OptimalMixing<R> {
             waiting: VecDeque::new(),
             tries: BTreeMap::new(),
             has_mutated: false,
-            gifts: None,
+            donations: None,
             offered: BTreeSet::new(),
         };
         algorithm.queue(ChangeList::new());
         algorithm
     }
 
-    /// What is known of the problem, which may learn from the evaluations.
+    /// The problem's remedies, so that the caller can update them from the evaluations.
     pub fn remedies_mut(&mut self) -> &mut R {
         &mut self.remedies
     }
 
-    /// Has a valid candidate handed out before any further mutant.
+    /// Queues a valid candidate, which is handed out before any further mutant.
     pub fn queue(&mut self, changes: ChangeList) {
         let parents = [self.genomes.first().cloned(), None];
         self.waiting.push_back(Child { changes, parents, operator: Operator::Reuse });
@@ -178,24 +183,31 @@ impl<R: Remedies> OptimalMixing<R> {
         self.tries.clear();
     }
 
-    /// The parent of a mutant. While the search makes progress that is the best member; after a
-    /// generation without any, it is the winner of a tournament, which the best one wins two times in three.
+    /// Selects the parent of a mutant, and returns its row. While the search makes progress, that
+    /// is the best member. After a generation without progress, tournament selection decides.
     fn select_parent(&mut self) -> usize {
         if self.earlier_best.as_ref() != self.genomes.first() {
             return 0;
         }
+
+        // The population is sorted, so the lowest row wins. In a full population, that is the best
+        // member two times in three.
         let entrants = [(); POPULATION].map(|()| self.rng.below(self.genomes.len()));
         entrants.into_iter().min().unwrap_or(0)
     }
 
+    /// Queues the mutants of a generation.
     fn mutate(&mut self) {
-        let mut places = vec![0; self.genomes.len()];
+        // All parents are selected first, so that the mutants of each are ranked only once.
+        let mut children_of = vec![0; self.genomes.len()];
         for _ in 0..self.mutants {
-            places[self.select_parent()] += 1;
+            children_of[self.select_parent()] += 1;
         }
-        for (row, count) in places.into_iter().enumerate().filter(|(_, count)| *count > 0) {
+
+        for (row, count) in children_of.into_iter().enumerate().filter(|(_, count)| *count > 0) {
             self.mutate_member(&self.genomes[row].clone(), count);
         }
+
         self.earlier_best = self.genomes.first().cloned();
         self.has_mutated = true;
     }
@@ -210,8 +222,9 @@ impl<R: Remedies> OptimalMixing<R> {
                 let form = (remedy, self.remedies.part(&mutant, remedy));
                 let tries = self.tries.get(&form).copied().unwrap_or(0);
                 let novelty = (0..tries).fold(1.0, |weight, _| weight * RETRY_WEIGHT);
-                let luck = 1.0 + 0.5 * self.rng.uniform();
-                ranked.push((promise * novelty * luck / (1 + rank) as f64, form, mutant));
+                let jitter = 1.0 + 0.5 * self.rng.uniform();
+                let priority = promise * novelty * jitter / (1 + rank) as f64;
+                ranked.push((priority, form, mutant));
             }
         }
         ranked.shared_sort_by(|(first, ..), (second, ..)| second.total_cmp(first));
@@ -221,7 +234,10 @@ impl<R: Remedies> OptimalMixing<R> {
             if self.waiting.len() == wanted {
                 break;
             }
-            let operator = operator_between(&self.remedies.part(parent, form.0), &form.1);
+
+            // A try counts even if it gives no new child, so that such a mutation loses priority.
+            let (remedy, part) = &form;
+            let operator = operator_between(&self.remedies.part(parent, *remedy), part);
             let tries = self.tries.entry(form).or_default();
             let completed = self.remedies.complete(&mutant, parent, *tries);
             *tries += 1;
@@ -235,46 +251,56 @@ impl<R: Remedies> OptimalMixing<R> {
         }
     }
 
-    /// What the other members can give to the best one: first all that made a member better than
-    /// its parent, since those remedies may need each other, and then each remedy alone.
-    fn collect_gifts(&mut self) -> VecDeque<Gift> {
+    /// Plans the crossovers of a generation, in which the other members are the donors and the best
+    /// one is the recipient. Nothing that an earlier generation has planned is planned again.
+    fn plan_donations(&mut self) -> VecDeque<Donation> {
         let Some((best, donors)) = self.genomes.split_first() else { return VecDeque::new() };
         let remedies = &self.remedies;
-        let owned = |changes: &ChangeList| remedies.differing(changes, &ChangeList::new());
-        self.offered.extend(owned(best).into_iter().map(|remedy| remedies.part(best, remedy)));
+        let remedies_in = |changes: &ChangeList| remedies.differing(changes, &ChangeList::new());
+        self.offered
+            .extend(remedies_in(best).into_iter().map(|remedy| remedies.part(best, remedy)));
 
-        let mut gifts = VecDeque::new();
+        // The remedies that made a donor better than its parent may need each other, so they are
+        // first offered together.
+        let mut donations = VecDeque::new();
         for donor in donors {
-            let made = self.candidates.iter().rfind(|child| child.changes == *donor);
-            let new = match made.and_then(|child| child.parents[0].as_ref()) {
+            let as_child = self.candidates.iter().rfind(|child| child.changes == *donor);
+            let new = match as_child.and_then(|child| child.parents[0].as_ref()) {
                 Some(parent) => remedies.differing(donor, parent),
-                None => owned(donor),
+                None => remedies_in(donor),
             };
             if self.offered.insert(donor.clone()) {
                 if let Some(only) = new.first().filter(|_| new.len() == 1) {
                     self.offered.insert(remedies.part(donor, *only));
                 }
-                gifts.push_back(Gift { donor: donor.clone(), remedies: new });
+                donations.push_back(Donation { donor: donor.clone(), remedies: new });
             }
         }
+
+        // Then each remedy is offered alone.
         for donor in donors {
-            for remedy in owned(donor) {
+            for remedy in remedies_in(donor) {
                 if self.offered.insert(remedies.part(donor, remedy)) {
-                    gifts.push_back(Gift { donor: donor.clone(), remedies: [remedy].into() });
+                    donations
+                        .push_back(Donation { donor: donor.clone(), remedies: [remedy].into() });
                 }
             }
         }
-        gifts.truncate(self.crossovers);
-        gifts
+
+        donations.truncate(self.crossovers);
+        donations
     }
 
-    /// The best member with the next gift that makes a new candidate.
+    /// Makes the next child by crossover: the best member with some remedies of a donor. `None` if
+    /// no donation is left that gives a new candidate.
     fn cross(&mut self) -> Option<Child> {
-        if self.gifts.is_none() {
-            self.gifts = Some(self.collect_gifts());
+        if self.donations.is_none() {
+            self.donations = Some(self.plan_donations());
         }
+
+        // The recipient is the best member as of now, so it has the donations that have helped.
         let best = self.genomes.first()?;
-        while let Some(Gift { donor, remedies }) = self.gifts.as_mut()?.pop_front() {
+        while let Some(Donation { donor, remedies }) = self.donations.as_mut()?.pop_front() {
             let is_given = |gene: &usize| remedies.contains(&self.remedies.remedy_of(*gene));
             let mut child = best.clone();
             child.retain(|gene, _| !is_given(gene));
@@ -292,7 +318,7 @@ impl<R: Remedies> OptimalMixing<R> {
     fn end_generation(&mut self) {
         self.generation += 1;
         self.has_mutated = false;
-        self.gifts = None;
+        self.donations = None;
     }
 }
 
@@ -317,6 +343,7 @@ impl<R: Remedies> Algorithm for OptimalMixing<R> {
         if self.waiting.is_empty() && !self.has_mutated && !self.genomes.is_empty() {
             self.mutate();
         }
+
         let Some(child) = self.waiting.pop_front() else {
             // Without a single mutant, no result will end this generation.
             if self.outstanding.is_empty() {
@@ -332,6 +359,7 @@ impl<R: Remedies> Algorithm for OptimalMixing<R> {
             applied: Applied { operator: child.operator as u16, ..Applied::default() },
             member: None,
         };
+
         self.names.entry(child.changes.clone()).or_insert(id);
         self.outstanding.insert(id);
         self.candidates.push(child);
@@ -340,10 +368,13 @@ impl<R: Remedies> Algorithm for OptimalMixing<R> {
 
     fn tell(&mut self, id: u64, measured: Measured<'_>) {
         assert!(self.outstanding.remove(&id), "candidate {id} is not outstanding");
+
+        // A child that was stopped early does not count as measured, so it may be proposed again.
         if !measured.objectives[0].is_nan() {
             self.welcome(&self.candidates[id as usize].changes.clone(), measured, None);
         }
 
+        // Optimal mixing is sequential: a crossover waits for all results before it.
         if self.outstanding.is_empty() && self.waiting.is_empty() && self.has_mutated {
             match self.cross() {
                 Some(child) => self.waiting.push_back(child),
@@ -375,6 +406,7 @@ impl<R: Remedies> Algorithm for OptimalMixing<R> {
             return;
         }
 
+        // On a tie the older member stays ahead, so only a strict improvement takes the lead.
         let mut losses: Vec<f64> =
             (0..self.genomes.len()).map(|row| self.scores.objectives(row)[0]).collect();
         let row = losses.partition_point(|loss| *loss <= measured.objectives[0]);
@@ -395,7 +427,7 @@ impl<R: Remedies> Algorithm for OptimalMixing<R> {
         self.waiting.clear();
         self.offered.clear();
         self.has_mutated = false;
-        self.gifts = None;
+        self.donations = None;
         for changes in starts.iter().cloned().chain([ChangeList::new()]) {
             self.queue(changes);
         }

@@ -74,7 +74,8 @@ impl Rule {
         self.key().replace('-', " ")
     }
 
-    /// As much of it as is valid in a space. `calm` is the baseline without faults.
+    /// The rule as a candidate, with those of its changes that are valid in a space. `calm` is the
+    /// baseline's reading without faults.
     pub(crate) fn changes(self, space: &Space, calm: Option<&Reading>) -> Changes {
         let mut draft = Draft { space, changes: Changes::new() };
         match self {
@@ -112,9 +113,11 @@ impl Draft<'_> {
 
     /// Changes a setting wherever `value_of` gives the position of a value, by the widest genes.
     fn choose(&mut self, name: &str, value_of: impl Fn(&Gene) -> Option<usize>) {
-        let mut genes = Vec::from_iter(self.space.searched().iter().enumerate());
+        let mut genes: Vec<_> = self.space.searched().iter().enumerate().collect();
         genes.retain(|(_, gene)| gene.setting.name == name);
         genes.shared_sort_by_key(|(_, gene)| Reverse(gene.extent().len()));
+
+        // A narrower gene only fills the places that no wider one has changed.
         let mut changed = BTreeSet::new();
         for (position, gene) in genes {
             let Some(value) = value_of(gene).filter(|_| gene.extent().is_disjoint(&changed)) else {

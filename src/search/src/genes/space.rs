@@ -59,7 +59,8 @@ struct Call {
 }
 
 impl Space {
-    /// These settings on every call and service of the scenario.
+    /// The space with a gene for each of these settings in each place where it can be set: the
+    /// whole stack, a service, or some calls.
     pub(crate) fn new(
         inputs: &Inputs,
         settings: &[&'static Setting],
@@ -77,6 +78,7 @@ impl Space {
             attempts: KnownAttempts::default(),
             allows_duplicates,
         };
+
         for setting in settings {
             match setting.level {
                 Level::Stack => space.add_stack_gene(setting),
@@ -118,6 +120,7 @@ impl Space {
         }
     }
 
+    /// Adds a gene for each service at which another value of a setting can matter.
     fn add_service_genes(&mut self, setting: &'static Setting) {
         for (position, service) in self.scenario.services.iter().enumerate() {
             let is_fixed = setting.is(Key::Replicas) && service.fixed.contains(&Fixed::Replicas);
@@ -125,6 +128,7 @@ impl Space {
             if service.external || is_fixed {
                 continue;
             }
+
             let scope = Scope::Service(service.name.clone());
             let baseline = self.value_in(&self.baseline, &scope, setting);
             let mut values = self.values(setting, baseline);
@@ -135,6 +139,7 @@ impl Space {
                 let changed = settings::with_setting(&self.baseline, &scope, setting.name, *value);
                 !settings::adds_blockage(&self.scenario, &self.baseline, &changed)
             });
+
             if !values.is_empty() {
                 let services = BTreeSet::from([position]);
                 let calls = BTreeSet::new();
@@ -162,6 +167,7 @@ impl Space {
         let present: Vec<Option<Value>> =
             calls.iter().map(|call| self.value_on(&self.baseline, call, setting)).collect();
         let system = hms_settings::system_of(&self.baseline, setting);
+
         let can_act = |call: &Call| {
             let scope = self.scope_of(call);
             let wire = self.scenario.services[call.to].wire(call.operation);
@@ -174,12 +180,14 @@ impl Space {
             if self.scenario.services[call.to].fixed.iter().any(is_fixed) {
                 return false;
             }
+
             // Users do not run the application's library.
             if system == Some(System::Resilience4j)
                 && self.scenario.loads.iter().any(|load| load.name == call.from)
             {
                 return false;
             }
+
             // Another of the baseline's systems might apply it, but the export is for this one.
             settings::can_act(&self.scenario, &self.baseline, &scope, setting.name)
                 && system.is_none_or(|system| wire.obstacle(system.name(), setting.name).is_none())
@@ -188,15 +196,19 @@ impl Space {
             (0..calls.len()).filter(|call| can_act(&calls[*call])).collect();
         let is_read = |call: &usize| self.is_routable_read(&calls[*call], setting, system);
         let reads: BTreeSet<usize> = acting.iter().copied().filter(is_read).collect();
+
+        // Several scopes can hold the same calls. Only the first, the narrowest, gets a gene.
         let mut covered: BTreeSet<BTreeSet<usize>> = BTreeSet::new();
         for (scope, all) in self.scopes(setting.level, calls, &present) {
             if system.is_some_and(|system| !self.can_select(system, &scope, &all)) {
                 continue;
             }
+
+            // A retry may execute a write twice, so the reads of a scope get a gene of their own.
             let members = &all & &acting;
             let has_writes = members.iter().any(|call| calls[*call].is_write);
             let of_reads = (has_writes && setting.decides_retries()).then(|| (&all & &reads, true));
-            let mut groups = Vec::from_iter([(members, false)].into_iter().chain(of_reads));
+            let mut groups: Vec<_> = [(members, false)].into_iter().chain(of_reads).collect();
             if scope == Scope::ALL_CALLS && setting.is(Key::Timeout) {
                 for (members, reads_only) in groups.clone() {
                     groups.extend(
@@ -207,6 +219,7 @@ impl Space {
             if scope == Scope::ALL_CALLS && self.scenario.episodes.is_some() {
                 groups = self.split_unlike_callees(groups, &present);
             }
+
             for (members, reads_only) in groups {
                 let today = members.iter().map(|call| present[*call]);
                 let Some([lowest, baseline]) = groups::span(today) else { continue };
@@ -215,6 +228,7 @@ impl Space {
                 {
                     continue;
                 }
+
                 let mut gene = Gene {
                     weight: 1.0,
                     lowest_baseline: lowest.filter(|_| lowest != baseline),
@@ -232,6 +246,7 @@ impl Space {
                 if system == Some(System::Haproxy) && setting.is(Key::ConnectionsPerReplica) {
                     gene.along = self.missing_queue_timeout(&gene.calls);
                 }
+
                 gene.values = self.values_on_calls(&gene, &scope);
                 // Imported files repeat a value for each service, which then wins over one for all.
                 if gene.values.is_empty()
@@ -241,6 +256,7 @@ impl Space {
                     gene.parts = self.parts_of(&scope, &BTreeSet::new(), &gene.calls, false);
                     gene.values = self.values_on_calls(&gene, &scope);
                 }
+
                 if !gene.values.is_empty() && covered.insert(gene.calls.clone()) {
                     self.genes.push(gene);
                 }
@@ -599,7 +615,8 @@ impl Space {
         changes.keys().map(|gene| self.genes[*gene].remedy()).collect::<BTreeSet<_>>().len()
     }
 
-    /// How much there is to review and roll out, in remedies.
+    /// The size of a candidate, in remedies: how much there is to review and roll out. The score
+    /// charges for it (parsimony pressure).
     pub(crate) fn size(&self, changes: &Changes) -> f64 {
         let genes = || changes.keys().map(|position| &self.genes[*position]);
         let size = self.remedies(changes) as f64 + SIZE_OF_CHANGE * changes.len() as f64;
@@ -609,6 +626,7 @@ impl Space {
         if self.scenario.episodes.is_some() {
             return size;
         }
+
         let touched: usize = genes().map(|gene| gene.services.len()).sum();
         size + SIZE_OF_REACH * touched as f64 / self.scenario.services.len() as f64
     }

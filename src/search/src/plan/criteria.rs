@@ -1,4 +1,5 @@
-//! What candidates are judged by: the objectives, and the constraints that every search has.
+//! The criteria by which candidates are judged: the objectives, and the constraints that every
+//! search has.
 
 use std::sync::Arc;
 
@@ -93,16 +94,20 @@ impl Criteria {
     pub(crate) fn figures(&self, readings: &[Reading]) -> Result<Figures, String> {
         let targets = self.objectives.iter().map(|objective| objective.0.clone()).collect();
         let goals = Goals { targets, constraints: Vec::new(), horizon: self.horizon };
+
         let horizons: Vec<f64> = readings.iter().map(|reading| reading.seconds).collect();
         let combined = |units| {
             let rows = readings.iter().map(|reading| Ok(reading.objectives.clone()));
             combine(rows.collect(), &horizons, self.combination, units)
         };
+
+        // The losses may be relative to a campaign's units. The other figures never are.
         let measurement = combined(&self.units);
         let losses = goals.losses(&measurement)?;
         let measurements =
             if self.stated.is_some() { vec![measurement?.into()] } else { Vec::new() };
         let figures = Figures::of(&combined(&[])?);
+
         let mut cases = Vec::new();
         if self.family.is_some() {
             cases.extend(readings.iter().map(|reading| Arc::clone(&reading.impact)));
@@ -111,6 +116,7 @@ impl Criteria {
         if self.stated.is_none() {
             noticed.extend(readings.iter().flat_map(Reading::noticed));
         }
+
         Ok(Figures {
             noticed,
             losses,
@@ -130,6 +136,7 @@ impl Criteria {
     ) -> Noticed {
         let pairs = before.iter().zip(after.iter());
         let noticed = Noticed::of(pairs.map(|(old, new)| [&old.noticed[..], &new.noticed[..]]));
+
         let objective =
             self.objectives.iter().position(|objective| objective.column() == RESTORE_MEAN);
         for figures in before.iter_mut().chain(after) {
@@ -194,10 +201,13 @@ impl Criteria {
         let noise = |limit: Constraint, one_event: f64| {
             let pairs =
                 before.iter().zip(after).map(|(old, new)| [old, new].map(|run| limit.of(run)));
-            let rises = Vec::from_iter(pairs.clone().map(|[old, new]| new - old));
-            // A storm of events in one run is no chance, so the error of Poisson counts is the most.
-            let of_counts = (one_event * pairs.flatten().sum::<f64>()).sqrt() / rises.len() as f64;
-            standard_error(&rises).min(of_counts)
+            let rises: Vec<f64> = pairs.clone().map(|[old, new]| new - old).collect();
+
+            // A storm of events in one run inflates the sample's standard error, but is no chance.
+            // So the standard error of Poisson counts caps it.
+            let poisson_error =
+                (one_event * pairs.flatten().sum::<f64>()).sqrt() / rises.len() as f64;
+            standard_error(&rises).min(poisson_error)
         };
 
         let mut candidate = self.over(after);
@@ -253,12 +263,14 @@ impl Criteria {
         limit.violation(baseline, &Figures { replica_seconds, ..Figures::default() })
     }
 
-    /// The sum of a candidate's violations.
+    /// A candidate's total constraint violation: its excess over each limit that binds, plus the
+    /// share of cases with a new collapse.
     pub(crate) fn violation(&self, baseline: &Figures, candidate: &Figures) -> f64 {
         let is_lifted = |limit: Constraint| {
             self.trades(limit) || (limit == Constraint::DuplicateWrites && self.allows_duplicates)
         };
         let binding = Constraint::ALL.into_iter().filter(|limit| !is_lifted(*limit));
+
         let collapsed = candidate.collapses(baseline) as f64 / baseline.cases.len().max(1) as f64;
         binding.map(|limit| self.excess(limit, baseline, candidate)).sum::<f64>() + collapsed
     }

@@ -128,6 +128,7 @@ pub(crate) struct Method {
 }
 
 impl Shape {
+    /// The stages that this kind of search runs, in their order.
     pub(super) fn stages(self, objectives: usize) -> Vec<Stage> {
         let stages = [
             (Stage::Evolve, true),
@@ -149,6 +150,7 @@ impl Method {
         self.parts.contains(&part)
     }
 
+    /// The method of a search of one scenario, adjusted for campaigns and for episodes.
     pub(super) fn new(
         shape: Shape,
         inputs: &Inputs,
@@ -166,9 +168,11 @@ impl Method {
         ];
         let attack_faults =
             (search_trials / TRIALS_PER_ATTACK).clamp(ATTACK_MIN, ATTACK_MAX) as usize;
+
         let is_scaled = shape.sizes.are_scaled();
         // The gate of a large system has trials at full size, and a campaign counts generations.
         let gates_early = search_trials >= EARLY_GATE_TRIALS && !is_scaled && !shape.is_campaign;
+
         let mut method = Method {
             parts: Part::ALL.to_vec(),
             ranked_in: &Condition::ALL,

@@ -115,6 +115,7 @@ impl SearchPlan {
         let scenario = inputs.scenario();
         let objectives = request.objectives(inputs).map_err(SearchError::Request)?;
         let algorithm = request.algorithm(objectives.len()).map_err(SearchError::Request)?;
+
         let (space, left_out) = request.genes(inputs, &objectives).map_err(SearchError::Request)?;
         if space.searched().is_empty() || scenario.loads.is_empty() {
             return Err(SearchError::NothingToTune {
@@ -123,11 +124,13 @@ impl SearchPlan {
                 cause: why_nothing_to_tune(inputs),
             });
         }
+
         // `goodput_kept` is read off the whole course of a run, so no run may end early.
         let needs_whole =
             objectives.iter().any(|objective| objective.kind() == Some(ObjectiveKind::GoodputKept));
         let sizes =
             if request.full_size || needs_whole { Sizes::default() } else { Sizes::of(inputs) };
+
         let has_episodes = scenario.episodes.is_some();
         let default_trials = if has_episodes {
             EPISODE_TRIALS
@@ -136,10 +139,14 @@ impl SearchPlan {
         };
         let algorithm = algorithm.unwrap_or(AlgorithmName::Guided);
         let trials = request.trials.unwrap_or(default_trials);
+
+        // The gene for second replicas may be there only for the second answer. Their lower price
+        // applies only if the search itself may add them.
         let mut criteria = Criteria::new(inputs, objectives, request.allow_duplicate_writes);
         if space.second_replicas().is_some_and(|gene| gene < space.searched().len()) {
             criteria.second_replicas = space.share_of_second_replicas();
         }
+
         let plan = SearchPlan::of_parts(Parts {
             phases: vec![vec![inputs.clone()]],
             baseline,
@@ -152,9 +159,11 @@ impl SearchPlan {
         Ok(SearchPlan { left_out, ..plan })
     }
 
+    /// Derives the stages, the method, the seeds and the conditions from what was stated.
     fn of_parts(parts: Parts<'_>) -> Result<SearchPlan, InputError> {
         let Parts { phases, baseline, request, space, criteria, settings, shape } = parts;
         let inputs = &phases[phases.len() - 1][0];
+
         // A file of the user's may move or change, so the result extends the copy in its own
         // folder.
         let is_built_in = match StackSource::named(Path::new(""), baseline) {
@@ -163,6 +172,7 @@ impl SearchPlan {
             }
             Ok(StackSource::File(_)) | Err(_) => false,
         };
+
         let search_trials = settings.expected_trials(phases[0].len());
         let stress = !request.no_stress;
         Ok(SearchPlan {

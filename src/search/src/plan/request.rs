@@ -73,13 +73,14 @@ impl Request {
         text + if self.allow_duplicate_writes { " --allow-duplicate-writes" } else { "" }
     }
 
-    /// The objectives that it or the scenario names, each once.
+    /// The objectives that the request names, or else the scenario, without duplicates.
     pub(crate) fn objectives(&self, inputs: &Inputs) -> Result<Vec<Objective>, String> {
         let (place, names) = if self.objectives.is_empty() {
             ("`objectives` of the scenario", inputs.objectives_of_scenario())
         } else {
             ("--objective", self.objectives.clone())
         };
+
         let mut objectives = Vec::new();
         for name in names {
             let objective = Objective::named(&name).ok_or_else(|| {
@@ -95,17 +96,19 @@ impl Request {
                 objectives.push(objective);
             }
         }
+
         if objectives.len() > OBJECTIVES_MAX {
             return Err(format!("{place}: too many objectives; name at most {OBJECTIVES_MAX}"));
         }
         Ok(objectives)
     }
 
-    /// Its algorithm; `None` for the guided strategy.
+    /// The requested algorithm; `None` for the default, `guided`.
     pub(crate) fn algorithm(&self, objectives: usize) -> Result<Option<AlgorithmName>, String> {
         let Some(name) = self.algorithm.as_deref().filter(|name| *name != GUIDED) else {
             return Ok(None);
         };
+
         let found = engine(name).ok_or("there is no such algorithm");
         found.and_then(|algorithm| algorithm.fits(objectives).map(|()| Some(algorithm))).map_err(
             |cause| {
@@ -115,7 +118,8 @@ impl Request {
         )
     }
 
-    /// The genes that it names, and the components that the baseline has besides.
+    /// Builds the search space from the requested genes. Also returns the components of the
+    /// baseline that are left without a gene.
     pub(crate) fn genes(
         &self,
         inputs: &Inputs,
@@ -123,38 +127,45 @@ impl Request {
     ) -> Result<(Space, Vec<&'static str>), String> {
         let stack = hms_trial::effective_stack(inputs.scenario(), inputs.stack().clone());
         let why_idle = |name: &str| no_effect(&stack, &[inputs.scenario()], name);
-        let mut settings = hms_settings::settings_of(&stack);
+
         // A real system has only its own settings. Of our stack, any parameter can be named.
+        let mut settings = hms_settings::settings_of(&stack);
         for name in self.genes.iter().filter(|_| stack.systems.is_empty()) {
             if settings.iter().all(|known| known.name != name) && why_idle(name).is_none() {
                 settings.extend(hms_settings::setting(name));
             }
         }
         let mut space = Space::new(inputs, &settings, self.allow_duplicate_writes);
-        let all = components(&space);
+
+        let all_components = components(&space);
         let is_unknown =
             |name: &&String| !space.genes.iter().any(|gene| selects(name, gene.setting));
-        if let Some(name) = self.genes.iter().find(is_unknown).filter(|_| !all.is_empty()) {
+        if let Some(name) = self.genes.iter().find(is_unknown)
+            && !all_components.is_empty()
+        {
             let cause = hms_settings::setting(name).and_then(|_| why_idle(name));
             return Err(format!(
                 "--genes: `{name}` is nothing that can change in this baseline{}\n  fix: name {ALL}, \
                  some of {}, or settings that --dry-run lists",
                 cause.map_or_else(String::new, |cause| format!(": {cause}")),
-                Vec::from_iter(all).join(", ")
+                all_components.into_iter().collect::<Vec<_>>().join(", ")
             ));
         }
+
         // `Recreate` has reasons that no run shows, such as a volume that only one pod can mount.
         space.genes.retain(|gene| {
             !gene.setting.is(Key::DeploymentStrategy)
                 || self.genes.iter().any(|name| name != ALL && selects(name, gene.setting))
         });
+
         let adds_replicas = adds_replicas_by_default(inputs, objectives);
         let second_replicas = space.second_replicas().map(|gene| space.genes[gene].clone());
         space.genes.retain(|gene| match self.genes.as_slice() {
             [] => adds_replicas || gene.setting.group() != hms_settings::Group::Replicas,
             named => named.iter().any(|name| selects(name, gene.setting)),
         });
-        let left_out = all.difference(&components(&space)).copied().collect();
+        let left_out = all_components.difference(&components(&space)).copied().collect();
+
         // No candidate of the search gets this gene, but its second answer may.
         if let Some(mut offered) = second_replicas.filter(|_| space.second_replicas().is_none()) {
             offered.weight = 0.0;

@@ -2,7 +2,10 @@
 //!
 //! There are three separate sets. The generations use the *search* seeds, the *validation* seeds
 //! help to choose and explain the winner, and the verdict uses the *held-out* seeds, which no choice
-//! has seen. The gate has seeds of its own. The numbers of seeds are chosen by hand, unless a constant says otherwise.
+//! has seen. The gate has seeds of its own.
+//!
+//! All candidates run the same seeds (common random numbers), so two of them are compared by their
+//! paired differences. The numbers of seeds are chosen by hand, unless a constant says otherwise.
 
 use std::sync::Arc;
 
@@ -102,6 +105,7 @@ pub(crate) struct Seeds {
     episodes: Option<Arc<Scenario>>,
 }
 
+/// The first `count` seeds of a set. With episodes, they are stratified by the kind of episode.
 fn draw<R: Role>(episodes: Option<&Scenario>, seeds: &seeds::Seeds<R>, count: usize) -> Vec<Seed> {
     match episodes {
         Some(scenario) => stratified(scenario, seeds, count),
@@ -122,6 +126,8 @@ impl Seeds {
         (settings.trials.unwrap_or(0) / TRIALS_PER_SCALE).clamp(1, SCALE_MAX) as usize
     }
 
+    /// Decides how many seeds each stage gets, and draws the search and validation seeds. The
+    /// held-out seeds are drawn later, by [`Seeds::held_out`].
     pub(super) fn new(shape: Shape, inputs: &Inputs, settings: &Settings) -> Seeds {
         let is_scaled = shape.sizes.are_scaled();
         let mut scale = 1;
@@ -134,6 +140,7 @@ impl Seeds {
             validation = scale.max(if is_scaled { 2 } else { 1 }) * VALIDATION_EPISODES;
         }
         let search_max = scale * settings.most_seeds() as usize;
+
         let held_out = scale * settings.held_out as usize;
         let others = Seeds::others_among(held_out, scale);
         let held_out_min = match (is_scaled, shape.has_episodes) {
@@ -147,6 +154,7 @@ impl Seeds {
             (false, true) => CASES_GROWTH_MAX.max(scale) * settings.held_out as usize,
             (false, false) => held_out,
         };
+
         let episodes = shape.has_episodes.then(|| Arc::clone(inputs.stated_scenario()));
         let plan = SeedPlan::new(inputs.seed());
         Seeds {
@@ -194,7 +202,7 @@ impl Seeds {
         &self.search[..MEMBER_OTHERS * self.scale]
     }
 
-    /// Those that it runs in a condition in which it seems to exceed a limit.
+    /// The seeds that a candidate runs in a condition in which it seems to exceed a limit.
     pub(crate) fn of_closer_look(&self) -> &[Seed] {
         &self.search[..HELD_OUT_OTHERS.min(self.search_max)]
     }
@@ -209,7 +217,8 @@ impl Seeds {
         Sample::new(&self.validation, &self.validation[..self.validation_others])
     }
 
-    /// The first so many held-out seeds of a verdict on a `winner`. Each round has new ones.
+    /// The first `count` held-out seeds of a verdict on a `winner`. Each round has new ones, since
+    /// a verdict that rejects a winner has let its seeds influence the choice of the next.
     pub(crate) fn held_out<W>(&self, winner: W, round: usize, count: usize) -> Vec<Seed> {
         let plan = SeedPlan::new(self.master);
         let (_, seeds) = plan.held_out.open(Decision::final_choice(winner, plan.validation));

@@ -20,20 +20,25 @@ pub(super) fn begin<'a>(trials: &mut Trials<'a>, phase: usize) -> Result<Search<
     trials.enter(phase)?;
     trials.run(&[], &[(Condition::Scenario, seeds)])?;
     plan.check_baseline(&trials.measurements(BASELINE, seeds))?;
+
     if trials.criteria().objectives.is_empty() {
         let objective = objective(plan, &baseline_figures(trials, seeds)?);
         trials.set_objectives(vec![objective.unwrap_or_else(Objective::error_rate)]);
     }
+
     let scoring = Scoring::new(trials.criteria().clone(), baseline_figures(trials, seeds)?);
     Ok(Search::new(plan, scoring, trials)?)
 }
 
 impl Run<'_> {
+    /// Seeds the population with the rules by hand, and runs generations until a termination
+    /// criterion holds.
     pub(super) fn evolve(&mut self) -> Result<(), SearchError> {
         self.record()?;
         if self.search.try_rules(&mut self.trials)? {
             self.record()?;
         }
+
         // A campaign whose budget is spent still runs one generation in its last phase.
         let mut is_spent = false;
         let mut is_gate_due = self.plan.method.gates_early;
@@ -43,10 +48,12 @@ impl Run<'_> {
                 self.search = begin(&mut self.trials, phase)?;
                 self.search.follow(self.course.clone());
             }
+
             self.search.next_trade_off(&mut self.trials)?;
             self.run_generation()?;
 
-            // What the gate finds early steers the remaining generations.
+            // The hazards that the gate finds early steer the remaining generations. If it rejects
+            // the leader, the search goes on even though it had converged.
             let end = self.search.end(&mut self.trials)?;
             let has_converged = end == Some(SearchEnd::Converged);
             if is_gate_due && (has_converged || (end.is_none() && self.is_ripe_for_gate())) {
@@ -61,22 +68,25 @@ impl Run<'_> {
                 end => is_spent |= matches!(end, Some(SearchEnd::Trials | SearchEnd::Time)),
             }
         };
+
         Ok(self.search.use_equal_weights(&mut self.trials)?)
     }
 
     /// Whether the leader should meet the gate now: halfway, or from a quarter on if it has stalled.
     /// Further generations would then only refine what the gate may reject.
     fn is_ripe_for_gate(&self) -> bool {
-        let parts = if self.search.has_stalled() { 4 } else { 2 };
-        parts * self.search.trials_used(&self.trials) >= self.plan.search_trials
+        let divisor = if self.search.has_stalled() { 4 } else { 2 };
+        divisor * self.search.trials_used(&self.trials) >= self.plan.search_trials
     }
 
+    /// Runs one generation, with its progress report before it and its record after it.
     fn run_generation(&mut self) -> Result<(), SearchError> {
         self.show_generation();
         self.search.run_generation(&mut self.trials)?;
         self.record()
     }
 
+    /// Updates the record of the search, and hands it over to be stored.
     pub(super) fn record(&mut self) -> Result<(), SearchError> {
         self.course = self.search.course(&self.trials);
         self.effort.generations = self.search.generation();
@@ -84,6 +94,7 @@ impl Run<'_> {
         (self.surroundings.record)(self)
     }
 
+    /// Reports the progress: the leader's changes, and the first objective beside the baseline's.
     fn show_generation(&self) {
         let last = self.search.steps.last().expect("the baseline is the first step");
         let Scoring { criteria, unit, .. } = &self.search.scoring;
@@ -91,6 +102,7 @@ impl Run<'_> {
         let [before, after] =
             [unit.loss(0), last.best[0]].map(|loss| objective.text(objective.value(loss)));
         let text = format!("{} {before} → {after}", objective.phrase());
+
         let generation = self.search.generation() + 1;
         let counts_errors = criteria
             .objectives
@@ -100,6 +112,7 @@ impl Run<'_> {
             && counts_errors
             && unit.error_rate == 0.0
             && self.plan.last_phase() == 0;
+
         let changes =
             stored_changes(self.plan, &last.leader).into_iter().map(|change| change.text).collect();
         let progress =

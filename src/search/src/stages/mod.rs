@@ -127,7 +127,7 @@ pub(crate) struct Run<'a> {
     /// The generations as the tables have them.
     pub(crate) course: Course,
     pub(crate) effort: Effort,
-    /// All that was rated on the validation seeds, the winner first.
+    /// The candidates that were rated for the choice, the winner first.
     pub(crate) finalists: Vec<Rated>,
     /// The points that a user can pick, the chosen one first.
     pub(crate) front: Vec<Changes>,
@@ -140,7 +140,7 @@ pub(crate) struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
-    /// Runs the baseline in a phase.
+    /// Starts a search in a phase, with the baseline as its only member.
     pub(crate) fn begin(
         mut trials: Trials<'a>,
         phase: usize,
@@ -192,7 +192,7 @@ impl<'a> Run<'a> {
         &self.finalists[0].changes
     }
 
-    /// What the verdict recommends: the winner if its gain is confirmed, or else the baseline.
+    /// The recommended changes: the winner's if its gain is confirmed, or else none.
     pub(crate) fn recommended(&self) -> &Changes {
         let confirmation = self.confirmation.as_ref().expect("the verdict comes first");
         if confirmation.finding.is_confirmed() { self.winner() } else { BASELINE }

@@ -19,7 +19,7 @@ const CALLS_IN_RECOVERY: f64 = 0.1;
 /// A number for each way in which a call can fail.
 type BySymptom = [f64; Symptom::COUNT];
 
-/// What keeps a candidate from being better.
+/// The causes of a candidate's loss: its failed calls, and the weaknesses of its healing.
 pub(crate) struct Blame {
     /// For each service and symptom, its part in the failures.
     calls: Vec<BySymptom>,
@@ -30,12 +30,14 @@ pub(crate) struct Blame {
 }
 
 impl Blame {
-    /// From a candidate's readings, with the weights that the scoring gives the objectives.
+    /// Finds the causes in a candidate's readings, and weighs them as the scoring weighs the
+    /// objectives.
     pub(crate) fn new(scenario: &Scenario, readings: &[&Reading], scoring: &Scoring) -> Blame {
         let mut shares = shares_of_failures(scenario.services.len(), readings);
         emphasize_rare_symptoms(&mut shares);
         let shares = with_dependencies(scenario, &shares);
         let phases = phases(readings);
+
         let mut blame = Blame { calls: shares, weight_of_calls: 0.0, healing: Default::default() };
         for (objective, weight) in scoring.criteria.objectives.iter().zip(&scoring.weights) {
             let only =
@@ -74,11 +76,12 @@ impl Blame {
 
     /// How likely a change of this gene helps; above 0.
     pub(crate) fn relevance(&self, gene: &Gene) -> f64 {
-        let remedy = gene.setting.cures;
+        let cures = gene.setting.cures;
         let cured = |service: &usize| {
-            self.calls[*service].iter().zip(remedy).map(|(share, cure)| share * cure).sum::<f64>()
+            self.calls[*service].iter().zip(cures).map(|(share, cure)| share * cure).sum::<f64>()
         };
         let healed = self.healing.iter().zip(gene.setting.heals).map(|(share, cure)| share * cure);
+
         self.weight_of_calls * gene.services.iter().map(cured).sum::<f64>()
             + healed.sum::<f64>()
             + BLAMELESS

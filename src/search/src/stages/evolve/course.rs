@@ -31,7 +31,7 @@ pub(crate) struct Entry {
     pub(crate) figures: Option<Figures>,
     /// Its figures on [`Search::member_seeds`], if it has run them all.
     pub(crate) shared: Option<Figures>,
-    /// What has become of it, also in words.
+    /// Its fate, also in words.
     pub(crate) fate: (Fate, String),
     /// The last generation after which it was in the population.
     pub(crate) kept_until: Option<usize>,
@@ -73,14 +73,19 @@ pub(crate) struct Member {
 }
 
 impl Search<'_> {
+    /// Appends the state after a generation, which becomes a row of `generations.parquet`.
     pub(super) fn record_step(&mut self, trials: &Trials<'_>) {
+        // Seeds that were added later are left out, so that all steps are comparable.
         let batch = (Condition::Scenario, self.member_seeds());
-        let figures = Vec::from_iter(self.leaders().flat_map(|leader| trials.mean(leader, batch)));
+        let figures: Vec<Figures> =
+            self.leaders().flat_map(|leader| trials.mean(leader, batch)).collect();
         let mut best = Vec::new();
         for objective in 0..self.scoring.weights.len() {
             let losses = figures.iter().map(|of_leader| of_leader.loss(objective));
             best.push(losses.fold(f64::INFINITY, f64::min));
         }
+
+        // An interval takes thousands of sign flips, so it is reused while the best losses stay.
         let intervals = match self.steps.last() {
             Some(last) if last.best == best => last.intervals.clone(),
             _ => best
@@ -89,6 +94,7 @@ impl Search<'_> {
                 .map(|(objective, loss)| self.interval_of_leader(trials, objective, *loss))
                 .collect(),
         };
+
         self.steps.push(Step {
             phase: trials.phase,
             trials: self.trials_used(trials),
@@ -140,7 +146,8 @@ impl Search<'_> {
         Estimated::of(trials, leader, seeds, objective)?.interval
     }
 
-    /// The earlier phases and this one. The start of a later phase is part of its first generation.
+    /// The record of the earlier phases and this one, with each candidate's figures and fate. The
+    /// start of a later phase is part of its first generation.
     pub(crate) fn course(&self, trials: &Trials<'_>) -> Course {
         let mut course = self.earlier.clone();
         let earlier_candidates = course.candidates.len();
@@ -150,11 +157,11 @@ impl Search<'_> {
         let mut evaluations = BTreeMap::new();
         for tried in &self.history {
             let (seeds, figures) = trials.overall(&tried.changes);
-            let run = trials.seeds_run(&tried.changes, self.seeds);
+            let seeds_run = trials.seeds_run(&tried.changes, self.seeds);
             let [own, baseline, leader] =
                 [&tried.changes, BASELINE, &self.history[tried.leader].changes].map(|changes| {
-                    let known = evaluations.entry((changes, run.clone()));
-                    known.or_insert_with(|| trials.evaluation(changes, &run)).clone()
+                    let known = evaluations.entry((changes, seeds_run.clone()));
+                    known.or_insert_with(|| trials.evaluation(changes, &seeds_run)).clone()
                 });
 
             let shared_seeds = self.member_seeds();
@@ -173,6 +180,7 @@ impl Search<'_> {
                 leader: tried.leader + earlier_candidates,
                 ..tried.clone()
             };
+
             course.candidates.push(Entry {
                 tried,
                 phase: trials.phase,
@@ -186,9 +194,10 @@ impl Search<'_> {
                 leader,
             });
         }
-        let step =
+
+        let renumbered =
             |step: &Step| Step { candidates: earlier_candidates + step.candidates, ..step.clone() };
-        course.steps.extend(self.steps[earlier_steps.min(1)..].iter().map(step));
+        course.steps.extend(self.steps[earlier_steps.min(1)..].iter().map(renumbered));
         course
     }
 }

@@ -15,13 +15,15 @@ impl Search<'_> {
             .rposition(|step| step.members.iter().any(|member| member.changes == *changes))
     }
 
-    /// The fate of a candidate that has run so many seeds, and the same in words with its cause.
+    /// The fate of a candidate that has run `seeds` seeds, and that fate in words with its cause.
     pub(super) fn fate(
         &self,
         trials: &Trials<'_>,
         changes: &Changes,
         seeds: u64,
     ) -> (Fate, String) {
+        // The order matters: a former member that has failed a hazard or a limit gets that cause,
+        // and does not count as merely replaced.
         let last_step = self.last_step_with(changes);
         let (fate, cause) = if last_step == Some(self.steps.len() - 1) {
             let leads = self.steps.last().is_some_and(|step| step.leader == *changes);

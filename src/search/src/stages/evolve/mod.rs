@@ -71,7 +71,7 @@ pub enum SearchEnd {
     Target,
 }
 
-/// A candidate that was tried.
+/// A candidate in the history of a search, with its origin.
 #[derive(Clone, Debug)]
 pub(crate) struct Tried {
     pub(crate) changes: Changes,
@@ -101,8 +101,8 @@ pub(crate) struct Search<'a> {
     parents: BTreeMap<Changes, Changes>,
     /// For a remedy and a seed, the greatest difference that the remedy has made there.
     effects: BTreeMap<(usize, Seed), f64>,
-    /// The remedies that were to blame at a hurdle.
-    suspicions: BTreeSet<(usize, Hurdle)>,
+    /// Each remedy that was to blame for a violation, with the cases that showed it.
+    past_violations: BTreeSet<(usize, Hurdle)>,
     /// For each candidate that has exceeded a limit, where it did.
     exceeded: BTreeMap<Changes, Condition>,
     /// The best child that only exceeds a limit under the scenario's faults.
@@ -124,7 +124,7 @@ pub(crate) struct Search<'a> {
     pub(crate) steps: Vec<Step>,
     /// The trials so far when a child last took the lead.
     last_progress: u64,
-    /// Generations since then.
+    /// Generations in a row without a new leader.
     stalled: u64,
     /// Trials that racing has saved.
     saved: u64,
@@ -137,7 +137,7 @@ pub(crate) struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    /// A search whose population is the baseline.
+    /// Starts a search whose only member is the baseline.
     pub(crate) fn new(
         plan: &'a SearchPlan,
         scoring: Scoring,
@@ -146,10 +146,13 @@ impl<'a> Search<'a> {
         let settings = &plan.settings;
         let seeds = &plan.seeds.search[..];
         let active = plan.seeds.members;
+
+        // The run without faults gives the usual response times, from which timeouts are derived.
         trials.run(
             &[],
             &[(Condition::Scenario, &seeds[..active]), (Condition::NoFaults, &seeds[..1])],
         )?;
+
         let space = &plan.space;
         let rng = Rng::new(plan.seed.derive("evolve/variation", trials.phase as u64), 0);
         let objectives = scoring.weights.len();
@@ -186,7 +189,7 @@ impl<'a> Search<'a> {
             rng: Rng::new(plan.seed.derive("evolve/race", trials.phase as u64), 0),
             parents: BTreeMap::new(),
             effects: BTreeMap::new(),
-            suspicions: BTreeSet::new(),
+            past_violations: BTreeSet::new(),
             exceeded: BTreeMap::new(),
             costly: None,
             gate_trials: 0,
@@ -207,6 +210,7 @@ impl<'a> Search<'a> {
             last_progress: 0,
             blamed: None,
         };
+
         search.remember(Changes::new(), [None, None], "baseline");
         search.share_population();
         search.start_from_presets(trials)?;
@@ -214,8 +218,9 @@ impl<'a> Search<'a> {
         Ok(search)
     }
 
-    /// Races the rules by hand as a small generation of their own, so that the best of them leads
-    /// early. Returns whether there was any. A warm start has beaten them already.
+    /// Seeds the population: races the rules by hand as a small generation of their own, so that
+    /// the best of them leads early. Returns whether there was any. A warm start skips them, since
+    /// it has beaten them already.
     pub(crate) fn try_rules(&mut self, trials: &mut Trials<'_>) -> Result<bool, Stopped> {
         let is_genetic = self.strategy.genetic().is_some();
         if !is_genetic || !self.plan.method.has(Part::Starts) || !self.plan.start.is_empty() {
@@ -228,7 +233,8 @@ impl<'a> Search<'a> {
         if rules.is_empty() {
             return Ok(false);
         }
-        self.adopt(trials, &Vec::from_iter(rules))?;
+
+        self.adopt(trials, &rules.into_iter().collect::<Vec<_>>())?;
         Ok(true)
     }
 
@@ -238,10 +244,12 @@ impl<'a> Search<'a> {
         trials: &mut Trials<'_>,
         candidates: &[Changes],
     ) -> Result<(), Stopped> {
+        // The baseline counts as their parent, and so is their rival while it is a member.
         for changes in candidates {
             self.remember(changes.clone(), [Some(0), None], "reuse");
             self.parents.insert(changes.clone(), Changes::new());
         }
+
         self.update_blame(trials);
         self.race_and_repair(trials, candidates)?;
 
@@ -251,7 +259,7 @@ impl<'a> Search<'a> {
         Ok(())
     }
 
-    /// Has these candidates tried in the next generation.
+    /// Queues candidates for the next generation.
     pub(crate) fn queue(&mut self, candidates: impl IntoIterator<Item = Changes>) {
         self.queued.extend(candidates);
     }
@@ -279,8 +287,8 @@ impl<'a> Search<'a> {
     }
 
     /// The seeds on which the winner is chosen and pruned. A remedy for a rare fault is not needless
-    /// because the validation seeds lack that fault, so the search seeds count too. Its episodes are
-    /// enough by themselves.
+    /// because the validation seeds lack that fault, so the search seeds count too. With episodes,
+    /// the search seeds are enough by themselves.
     pub(crate) fn choice_seeds(&self) -> Vec<Seed> {
         let validation = &self.plan.seeds.validation[..];
         if !self.plan.method.chooses_on_search_seeds {
@@ -300,7 +308,8 @@ impl<'a> Search<'a> {
     /// The best members that are worth their price. Without any, it is the best child that exceeds a
     /// limit: the verdict warns of that, and users may prefer it to no gain at all.
     pub(crate) fn finalists(&self) -> Vec<Changes> {
-        let mut best = Vec::from_iter(self.population.iter().filter(|member| member.score > 0.0));
+        let mut best: Vec<&Rated> =
+            self.population.iter().filter(|member| member.score > 0.0).collect();
         if best.is_empty() {
             best.extend(&self.costly);
         }
@@ -335,7 +344,7 @@ impl<'a> Search<'a> {
         (self.generation() as u64) < self.plan.settings.generations
     }
 
-    /// Why the search ends after this generation; `None` if it goes on.
+    /// The first termination criterion that holds after this generation; `None` if none does.
     pub(crate) fn end(&self, trials: &mut Trials<'_>) -> Result<Option<SearchEnd>, Stopped> {
         let SearchPlan { settings, method, search_trials, .. } = self.plan;
         let used = self.trials_used(trials);
@@ -345,6 +354,7 @@ impl<'a> Search<'a> {
             }
             Patience::Trials => self.has_converged(2 * used < *search_trials),
         };
+
         let ends = [
             (self.has_met_target(trials)?, SearchEnd::Target),
             (!self.has_generations_left(), SearchEnd::Generations),
@@ -382,13 +392,14 @@ impl<'a> Search<'a> {
         before.zip(self.steps.last()).is_some_and(|(before, last)| before.trials == last.trials)
     }
 
-    /// Whether the search has waited long enough for a new leader. It `is_early` while less than
+    /// Whether the search has stagnated for long enough to end. `is_early` holds while less than
     /// half of its trials are used.
     fn has_converged(&self, is_early: bool) -> bool {
         let last = self.steps.last().expect("the baseline is the first step");
         let is_nearly_perfect = last.loss < NEARLY_PERFECT;
         let patience = if is_nearly_perfect { PATIENCE / 2 } else { PATIENCE };
         let patience = patience * (self.scoring.weights.len() * self.plan.seeds.scale) as u64;
+
         // A few generations try only a few of many genes, so an early plateau says little.
         let may_end = is_nearly_perfect || (self.population[0].score > 0.0 && !is_early);
         self.is_exhausted() || (may_end && last.trials >= self.last_progress + patience)
@@ -400,23 +411,25 @@ impl<'a> Search<'a> {
         self.update_blame(trials);
 
         // The genetic algorithm waits for the result of each crossover before it makes the next.
-        let began = self.strategy.generation();
-        let mut left = self.plan.settings.population;
+        let generation = self.strategy.generation();
+        let mut children_left = self.plan.settings.population;
         loop {
             let first_new = self.history.len();
-            let offspring = self.ask_with_restarts(trials, left);
+            let offspring = self.ask_with_restarts(trials, children_left);
             self.race_and_repair(trials, &offspring)?;
+
+            // The population comes first, since the last result triggers the next crossover.
             self.share_population();
             for (id, changes) in std::mem::take(&mut self.pending) {
                 self.tell(trials, id, &changes);
             }
             self.saved += self.trials_skipped(trials, first_new);
 
-            left = left.saturating_sub(offspring.len());
+            children_left = children_left.saturating_sub(offspring.len());
             let is_complete = match self.strategy {
-                Strategy::Genetic(_) => self.strategy.generation() != began,
+                Strategy::Genetic(_) => self.strategy.generation() != generation,
                 Strategy::Dense(_) => {
-                    left == 0 || offspring.is_empty() || self.plan.method.restarts == 0
+                    children_left == 0 || offspring.is_empty() || self.plan.method.restarts == 0
                 }
             };
             if is_complete {
@@ -430,8 +443,10 @@ impl<'a> Search<'a> {
         if has_new_leader {
             self.last_progress = self.trials_used(trials);
         } else {
+            // A leader that nothing beats may be overfitted to the seeds so far.
             self.add_seeds(trials)?;
         }
+
         self.record_step(trials);
         Ok(())
     }
@@ -461,18 +476,21 @@ impl<'a> Search<'a> {
         (seeds_skipped * self.plan.scenarios().len()) as u64
     }
 
-    /// Has the population run more seeds, unless the baseline fails on one of them.
+    /// Adds search seeds and rates the population anew, unless a trial of the baseline fails on one
+    /// of them.
     fn add_seeds(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
         let most = self.plan.seeds.search_max;
         if self.active == most {
             return Ok(());
         }
+
         let seeds = &self.seeds[..most.min(self.active + SEEDS_ADDED * self.plan.seeds.scale)];
         let batch = (Condition::Scenario, seeds);
         trials.run(&[], &[batch])?;
         if trials.mean(BASELINE, batch).is_err() {
             return Ok(());
         }
+
         self.active = seeds.len();
         let leader = self.leader().clone();
         self.rate_population(trials)?;
@@ -486,6 +504,7 @@ impl<'a> Search<'a> {
         Ok(())
     }
 
+    /// The seeds that a member runs, in the scenario and in the other conditions.
     fn full_sample(&self) -> Sample<'a> {
         Sample::new(&self.seeds[..self.active], self.other_seeds())
     }
@@ -511,19 +530,24 @@ impl<'a> Search<'a> {
     fn rate_population(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
         let mut members: Vec<Changes> =
             self.population.drain(..).map(|member| member.changes).collect();
-        // The baseline is always feasible.
+
+        // The baseline is always feasible, so the population cannot end up empty.
         for changes in self.trade_offs.iter().map(|trade_off| &trade_off.leader).chain([BASELINE]) {
             if !members.contains(changes) {
                 members.push(changes.clone());
             }
         }
+
         let rated = rate(trials, &self.scoring, &members, self.full_sample())?;
-        rated.iter().for_each(|member| self.note_obstacle(member));
+        for member in &rated {
+            self.note_obstacle(member);
+        }
         self.select_population(rated);
         self.share_population();
         Ok(())
     }
 
+    /// Records in which condition a candidate exceeds a limit, for its fate in the history.
     fn note_obstacle(&mut self, rated: &Rated) {
         match rated.obstacle {
             Some(Obstacle::Limit(condition)) => {
@@ -533,12 +557,13 @@ impl<'a> Search<'a> {
         };
     }
 
-    /// Keeps the best feasible ones of the population and of some new members.
-    fn select_population(&mut self, mut members: Vec<Rated>) {
-        members.retain(|new| new.is_feasible() && self.member(&new.changes).is_none());
-        self.population.append(&mut members);
+    /// Survivor selection with elitism: the best of the members and the feasible newcomers stay.
+    fn select_population(&mut self, mut newcomers: Vec<Rated>) {
+        newcomers.retain(|new| new.is_feasible() && self.member(&new.changes).is_none());
+        self.population.append(&mut newcomers);
         self.population.shared_sort_by(Rated::order);
         self.population.truncate(POPULATION);
+
         self.trade_offs[self.trade_off].leader.clone_from(&self.population[0].changes);
     }
 

@@ -29,7 +29,7 @@ impl<'a> Strategy<'a> {
         }
     }
 
-    /// The generations that it has completed.
+    /// The number of generations that the algorithm has completed.
     pub(super) fn generation(&self) -> u64 {
         match self {
             Strategy::Genetic(genetic) => genetic.generation(),
@@ -43,6 +43,8 @@ impl Search<'_> {
     /// algorithms are shares of the baseline's, and stay comparable.
     pub(super) fn share_population(&mut self) {
         let Some(genetic) = self.strategy.genetic() else { return };
+
+        // The algorithm minimizes, so a member's loss is its negated score.
         genetic.replace_population(self.population.iter().map(|member| {
             (&member.changes, -member.score, Some(self.positions[&member.changes] as u64))
         }));
@@ -58,9 +60,13 @@ impl Search<'_> {
         }
     }
 
+    /// Takes all children that the genetic algorithm has ready, and adds them to the history. These
+    /// are the queued candidates and the mutants of a generation, or a single crossover.
     fn ask_genetic(&mut self, queued: Vec<Changes>) -> Vec<Changes> {
         let genetic = self.strategy.genetic().expect("the caller has checked");
-        queued.into_iter().for_each(|changes| genetic.queue(changes));
+        for changes in queued {
+            genetic.queue(changes);
+        }
 
         let mut offspring = Vec::new();
         while let Some(asked) = self.strategy.genetic().and_then(Algorithm::ask) {
@@ -69,11 +75,14 @@ impl Search<'_> {
             let Origin { parents, applied, .. } = asked.origin;
             self.remember(changes.clone(), parents, OPERATORS[usize::from(applied.operator)]);
 
+            // The algorithm then names parents by their positions in the history, not by its ids.
             let position = self.positions[&changes] as u64;
             self.strategy.genetic().expect("it has just asked").known_as(id, position);
             if let Some(parent) = parents[0] {
                 self.parents.insert(changes.clone(), self.history[parent as usize].changes.clone());
             }
+
+            // A candidate that is proposed twice races once, but each id needs its result.
             if !offspring.contains(&changes) {
                 offspring.push(changes.clone());
             }
@@ -118,10 +127,11 @@ impl Search<'_> {
         }
     }
 
-    /// Reports the result of a candidate.
+    /// Tells the algorithm the result of a candidate's race.
     pub(super) fn tell(&mut self, trials: &Trials<'_>, id: u64, changes: &Changes) {
         if matches!(self.strategy, Strategy::Genetic(_)) {
-            // One that was stopped early may get another chance, unlike one that has run all cases.
+            // NaN gives another chance to a child that was stopped early. One that has run all
+            // cases and is no member has lost for good.
             let is_finished = trials.seeds_run(changes, self.active_seeds()).len() == self.active;
             let loss = match self.member(changes) {
                 Some(member) => -member.score,
@@ -129,6 +139,7 @@ impl Search<'_> {
                 None => f64::NAN,
             };
             let violation = f64::from(self.member(changes).is_none());
+
             let genetic = self.strategy.genetic().expect("it is genetic");
             return genetic.tell(id, Measured { objectives: &[loss], violation });
         }

@@ -1,8 +1,12 @@
-//! The race of some children, which spends few trials on most of them.
+//! Racing: evaluates children in rounds and drops the poor ones early, as successive halving does.
 //!
 //! Each child meets its parent in the few cases in which they are most likely to differ. Those that
-//! are ahead go on to three times as many, and the best of these run all cases. A child that beats
-//! its parent there by more than the noise, and passes the gate's known cases, joins the population.
+//! are ahead go on to three times as many, and the best of these run all cases. A child joins the
+//! population if it beats its parent there by more than the noise, keeps the constraints, and
+//! passes the gate's hazards.
+//!
+//! Child and parent always run the same seeds (common random numbers), so each case gives a paired
+//! difference.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,35 +29,35 @@ use crate::rating::scoring::REMEDY_PRICE;
 use crate::rating::trials::{BASELINE, Trials};
 use crate::rating::{Obstacle, Rated, rank, rate_one};
 
-/// The second round has so many times the cases of the first.
+/// The factor by which the cases grow from the first round to the second.
 const CASES_GROWTH: usize = 3;
-/// Of so many children in a generation, one enters the second round, and one runs all cases.
+/// One child in 2 of a generation may enter the second round, and one in 5 may run all cases.
 const ONE_IN: [usize; 2] = [2, 5];
 /// The fewest places in a round.
 const PLACES_MIN: usize = 3;
 /// The standard errors by which a child may be behind after the first and the second round. A remedy
 /// that helps much in some cases and hurts in others then gets more of them.
 const OPTIMISM: [f64; 2] = [1.0, 0.5];
-/// The least lead for which a child goes on that has no more to pay than its parent, as a share of
-/// the baseline's loss. Smaller ones are mostly chance.
+/// The least lead that a child needs unless it is smaller than its parent, as a share of the
+/// baseline's loss. Smaller leads are mostly chance.
 const LEAD_MIN: f64 = 0.003;
-/// A case in which a remedy has done nothing so far is so many times as promising as an unknown one.
+/// The weight of a case in which a remedy has had no effect so far, relative to an untried case.
 const IDLE_CASE_WEIGHT: f64 = 0.3;
 
 /// A child in a race.
 struct Entrant {
     child: Changes,
-    /// The member that it has to beat.
+    /// The member that the child has to beat.
     rival: Changes,
     /// The remedies in which the two differ.
     remedies: BTreeSet<usize>,
-    /// The cases in the order in which it runs them.
+    /// The cases in the order in which the child runs them.
     cases: Vec<Seed>,
     /// For each case, how much the two are expected to differ there.
     expected: BTreeMap<Seed, f64>,
-    /// How many of them it has run in earlier races.
+    /// How many cases the child has run in earlier races. They come first in `cases`.
     known: usize,
-    /// An optimistic estimate of how much higher than its rival it scores over all cases.
+    /// An optimistic estimate of how much higher than its rival the child scores over all cases.
     lead: f64,
 }
 
@@ -72,23 +76,26 @@ impl Search<'_> {
         trials: &mut Trials<'_>,
         children: &[Changes],
     ) -> Result<Option<Rated>, Stopped> {
-        let finalists = self.first_rounds(trials, children)?;
+        let survivors = self.run_early_rounds(trials, children)?;
         let all_cases = Sample::new(self.active_seeds(), &[]);
         let mut blocked: Option<Rated> = None;
 
-        for rated in rank(trials, &self.scoring, &finalists, all_cases)? {
+        for rated in rank(trials, &self.scoring, &survivors, all_cases)? {
             let rival = self.rival_of(&rated.changes).clone();
             let to_beat = rate_one(trials, &self.scoring, &rival, all_cases)?.score;
             self.note_effects(trials, &rated.changes, &rival);
 
-            // A lead within the noise would make the advice depend on the seed. A remedy may go
-            // without proof, though: it is the one that has to earn its place.
-            let has_fewer = self.space.remedies(&rated.changes) < self.space.remedies(&rival);
-            let noise = noise(&self.gains(trials, &rated.changes, &rival, all_cases.scenario));
-            if rated.score <= to_beat + if has_fewer { 0.0 } else { noise } {
+            // A lead within the noise would make the advice depend on the seed. A child with fewer
+            // remedies needs no such margin, since the burden of proof is on the remedy.
+            let is_simpler = self.space.remedies(&rated.changes) < self.space.remedies(&rival);
+            let differences = self.paired_gains(trials, &rated.changes, &rival, all_cases.scenario);
+            let margin = if is_simpler { 0.0 } else { noise(&differences) };
+            if rated.score <= to_beat + margin {
                 continue;
             }
 
+            // The other conditions and the hazards cost trials, so only a child that has won runs
+            // them.
             let rated = rate_one(trials, &self.scoring, &rated.changes, self.full_sample())?;
             self.note_obstacle(&rated);
             self.note_if_costly(trials, &rated);
@@ -98,6 +105,7 @@ impl Search<'_> {
                 blocked = Some(rated);
             }
         }
+
         Ok(blocked.filter(|blocked| blocked.score > self.population[0].score))
     }
 
@@ -113,35 +121,36 @@ impl Search<'_> {
         }
     }
 
-    /// The children that may run all cases.
-    fn first_rounds(
+    /// Applies the stopping rule, and returns the children that go on to run all cases.
+    fn run_early_rounds(
         &mut self,
         trials: &mut Trials<'_>,
         children: &[Changes],
     ) -> Result<Vec<Changes>, Stopped> {
-        // Few seeds say nothing about a tail.
+        // Few seeds say nothing about a tail, so with an objective that is no mean all go on.
         let objectives = &self.scoring.criteria.objectives;
         let has_tail = objectives.iter().any(|objective| !objective.0.is_mean());
         match self.plan.settings.stopping_rule {
             _ if has_tail => return Ok(children.to_vec()),
             StoppingRule::Never => return Ok(children.to_vec()),
-            StoppingRule::Test(error) => return self.not_surely_worse(trials, children, error),
+            StoppingRule::Test(error) => return self.race_by_t_test(trials, children, error),
             StoppingRule::Halving => {}
         }
 
-        let first = self.plan.settings.first_seeds() as usize;
+        let first_cases = self.plan.settings.first_seeds() as usize;
         let places = ONE_IN.map(|one_in| (self.plan.settings.population / one_in).max(PLACES_MIN));
         let mut entrants = self.enter(trials, children);
-        self.run_round(trials, &mut entrants, first, OPTIMISM[0])?;
+        self.run_round(trials, &mut entrants, first_cases, OPTIMISM[0])?;
 
-        // What has stopped one form of a remedy is likely to stop the next.
+        // The cases that have stopped one form of a remedy are likely to stop the next. Such a
+        // child should not take a place in the second round.
         let mut second_round = Vec::new();
         for entrant in entrants {
-            if second_round.len() < places[0] && self.passes_suspicions(trials, &entrant)? {
+            if second_round.len() < places[0] && self.avoids_past_violations(trials, &entrant)? {
                 second_round.push(entrant);
             }
         }
-        self.run_round(trials, &mut second_round, CASES_GROWTH * first, OPTIMISM[1])?;
+        self.run_round(trials, &mut second_round, CASES_GROWTH * first_cases, OPTIMISM[1])?;
 
         // Two forms of one remedy cannot be combined, so only the better one goes on.
         let mut seen = BTreeSet::new();
@@ -152,29 +161,33 @@ impl Search<'_> {
 
     /// Gives each child its rival, and the order of its cases.
     fn enter(&mut self, trials: &Trials<'_>, children: &[Changes]) -> Vec<Entrant> {
-        // The children share their luck, so that similar ones run the same cases.
-        let luck: Vec<f64> = self.active_seeds().iter().map(|_| 0.5 + self.rng.uniform()).collect();
+        // All children get the same jitter, so that similar ones run the same cases.
+        let jitter: Vec<f64> =
+            self.active_seeds().iter().map(|_| 0.5 + self.rng.uniform()).collect();
+
         let mut failures: BTreeMap<&Changes, Vec<Failure>> = BTreeMap::new();
         let mut entrants = Vec::new();
         for child in children {
             let rival = self.rival_of(child);
             let failures = failures.entry(rival).or_insert_with(|| self.failures(trials, rival));
             let remedies = self.remedies.differing(child, rival);
-
             let expected = self.expected_differences(child, rival, &remedies, failures);
 
+            // A child that was stopped in an earlier race keeps its results, and adds new cases.
             let mut cases = trials.seeds_run(child, self.active_seeds());
             let known = cases.len();
-            let mut others = self.order_cases(&expected, &luck);
+            let mut others = self.order_cases(&expected, &jitter);
             others.retain(|seed| !cases.contains(seed));
             cases.extend(others);
 
-            let [child, rival] = [child, rival].map(Clone::clone);
+            let child = child.clone();
+            let rival = rival.clone();
             entrants.push(Entrant { child, rival, remedies, cases, expected, known, lead: 0.0 });
         }
         entrants
     }
 
+    /// A member's loss and its causes, in each case that the population runs.
     fn failures(&self, trials: &Trials<'_>, member: &Changes) -> Vec<Failure> {
         let seeds = self.active_seeds();
         let figures = trials.figures(member, (Condition::Scenario, seeds));
@@ -199,14 +212,14 @@ impl Search<'_> {
         failures: &[Failure],
     ) -> BTreeMap<Seed, f64> {
         let differing =
-            child.keys().chain(rival.keys()).filter(|at| child.get(at) != rival.get(at));
+            child.keys().chain(rival.keys()).filter(|gene| child.get(gene) != rival.get(gene));
         let genes: Vec<_> = differing.map(|gene| &self.space.genes[*gene]).collect();
         let relevance = |failure: &Failure| {
             genes.iter().map(|gene| failure.blame.relevance(gene)).fold(f64::EPSILON, f64::max)
         };
         let highest = failures.iter().map(relevance).fold(f64::EPSILON, f64::max);
 
-        // The roots damp the worst cases, which are often beyond any cure.
+        // The square roots damp the worst cases, which are often beyond any cure.
         let weight = |failure: &Failure| {
             let curable = (failure.loss * relevance(failure) / highest).sqrt();
             let effects = remedies.iter().map(|remedy| self.effects.get(&(*remedy, failure.seed)));
@@ -215,6 +228,7 @@ impl Search<'_> {
                 None => curable,
             }
         };
+
         let is_focused = self.plan.method.has(Part::Focus);
         let of_case =
             |failure: &Failure| (failure.seed, if is_focused { weight(failure) } else { 1.0 });
@@ -222,16 +236,16 @@ impl Search<'_> {
     }
 
     /// The cases, those first in which a child is `expected` to differ most.
-    fn order_cases(&self, expected: &BTreeMap<Seed, f64>, luck: &[f64]) -> Vec<Seed> {
-        let cases = self.active_seeds().iter().zip(luck);
+    fn order_cases(&self, expected: &BTreeMap<Seed, f64>, jitter: &[f64]) -> Vec<Seed> {
+        let cases = self.active_seeds().iter().zip(jitter);
         let mut ranked: Vec<(f64, Seed)> =
-            cases.map(|(seed, luck)| (luck * expected[seed], *seed)).collect();
+            cases.map(|(seed, jitter)| (jitter * expected[seed], *seed)).collect();
         ranked.shared_sort_by(|(first, _), (second, _)| second.total_cmp(first));
 
         // A further case of the same kind of episode tells less than the first.
-        let mut met = BTreeMap::new();
+        let mut count_by_kind = BTreeMap::new();
         for (priority, seed) in &mut ranked {
-            let count = met.entry(self.kinds[&*seed]).or_insert(0.0);
+            let count = count_by_kind.entry(self.kinds[&*seed]).or_insert(0.0);
             *count += 1.0;
             *priority /= *count;
         }
@@ -239,7 +253,8 @@ impl Search<'_> {
         ranked.into_iter().map(|(_, seed)| seed).collect()
     }
 
-    /// Runs each entrant in so many further cases, and keeps those that are ahead, the best first.
+    /// Runs each entrant in its first `count` new cases of this race, and keeps those that are
+    /// ahead, the best first.
     fn run_round(
         &mut self,
         trials: &mut Trials<'_>,
@@ -248,20 +263,25 @@ impl Search<'_> {
         optimism: f64,
     ) -> Result<(), Stopped> {
         let active = self.active;
-        let cases = |entrant: &Entrant| active.min(entrant.known + count);
+        let case_count = |entrant: &Entrant| active.min(entrant.known + count);
         trials.run_each(entrants.iter().map(|entrant| {
-            (&entrant.child, Condition::Scenario.into(), &entrant.cases[..cases(entrant)])
+            (&entrant.child, Condition::Scenario.into(), &entrant.cases[..case_count(entrant)])
         }))?;
 
         for entrant in entrants.iter_mut() {
-            entrant.lead = self.lead(trials, entrant, &entrant.cases[..cases(entrant)], optimism);
+            entrant.lead =
+                self.lead(trials, entrant, &entrant.cases[..case_count(entrant)], optimism);
             self.note_effects(trials, &entrant.child, &entrant.rival);
         }
+
         entrants.retain(|entrant| entrant.lead > 0.0);
         entrants.shared_sort_by(|first, second| second.lead.total_cmp(&first.lead));
         Ok(())
     }
 
+    /// An entrant's lead over its rival, estimated from some seeds: an upper confidence bound of
+    /// `optimism` standard errors, less the price of its added size. Negative infinity if a trial
+    /// has failed.
     fn lead(&self, trials: &Trials<'_>, entrant: &Entrant, seeds: &[Seed], optimism: f64) -> f64 {
         let mean = |changes| trials.mean(changes, (Condition::Scenario, seeds));
         let [Ok(baseline), Ok(rival), Ok(child)] =
@@ -269,25 +289,29 @@ impl Search<'_> {
         else {
             return f64::NEG_INFINITY;
         };
+
+        // The size is priced last, so that the weight below does not scale its price.
         let score = |figures| self.scoring.score(&baseline, figures, 0.0);
+        let gains = self.paired_gains(trials, &entrant.child, &entrant.rival, seeds);
+        let upper_bound = score(&child) - score(&rival) + optimism * standard_error(&gains);
 
-        let gains = self.gains(trials, &entrant.child, &entrant.rival, seeds);
-        let ahead = score(&child) - score(&rival) + optimism * standard_error(&gains);
-
-        // The first cases are those in which the two differ most, so the others add less.
-        let in_these =
+        // The first cases were picked because the two differ most in them, so they overstate the
+        // mean difference over all cases. The weight corrects this selection bias.
+        let expected_here =
             seeds.iter().map(|seed| entrant.expected[seed]).sum::<f64>() / seeds.len() as f64;
-        let in_all = entrant.expected.values().sum::<f64>() / self.active as f64;
-        let weight = if in_these > in_all { in_all / in_these } else { 1.0 };
+        let expected_overall = entrant.expected.values().sum::<f64>() / self.active as f64;
+        let weight =
+            if expected_here > expected_overall { expected_overall / expected_here } else { 1.0 };
 
         let growth = self.space.size(&entrant.child) - self.space.size(&entrant.rival);
         let price =
             if growth < 0.0 { REMEDY_PRICE * growth } else { LEAD_MIN.max(REMEDY_PRICE * growth) };
-        weight * ahead - price
+        weight * upper_bound - price
     }
 
-    /// A child's gain over its rival on each of some seeds; none if a trial has failed.
-    fn gains(
+    /// The paired differences: a child's gain over its rival on each seed. Empty if a trial has
+    /// failed.
+    fn paired_gains(
         &self,
         trials: &Trials<'_>,
         child: &Changes,
@@ -302,9 +326,10 @@ impl Search<'_> {
     /// Remembers in which cases the remedies of a child have made a difference.
     fn note_effects(&mut self, trials: &Trials<'_>, child: &Changes, rival: &Changes) {
         let seeds = trials.seeds_run(child, self.active_seeds());
-        let gains = self.gains(trials, child, rival, &seeds);
+        let gains = self.paired_gains(trials, child, rival, &seeds);
         let remedies = self.remedies.differing(child, rival);
 
+        // A trial cannot tell which remedy made the difference, so each gets an equal share.
         let mut has_acted = false;
         for (seed, gain) in seeds.iter().zip(gains) {
             let effect = gain.abs() / remedies.len() as f64;
@@ -314,6 +339,8 @@ impl Search<'_> {
                 *known = effect.max(*known);
             }
         }
+
+        // A remedy whose mutations change no run is mutated less often.
         if let Some(genetic) = self.strategy.genetic() {
             for remedy in remedies {
                 genetic.remedies_mut().note_effect(remedy, has_acted);
@@ -322,12 +349,12 @@ impl Search<'_> {
     }
 
     /// Whether a child passes the hurdles at which its remedies have failed before.
-    fn passes_suspicions(
+    fn avoids_past_violations(
         &self,
         trials: &mut Trials<'_>,
         entrant: &Entrant,
     ) -> Result<bool, Stopped> {
-        for (remedy, hurdle) in &self.suspicions {
+        for (remedy, hurdle) in &self.past_violations {
             if entrant.remedies.contains(remedy) && !hurdle.is_passed(trials, &entrant.child)? {
                 return Ok(false);
             }
@@ -335,9 +362,10 @@ impl Search<'_> {
         Ok(true)
     }
 
-    /// The children that are not significantly worse than the leader after the first seeds, after
-    /// twice as many, and so on. These looks share the probability `error` of a wrong stop.
-    fn not_surely_worse(
+    /// The children that a paired t-test does not find worse than the leader after the first seeds,
+    /// after twice as many, and so on. These looks share the probability `error` of a wrong stop
+    /// (Bonferroni correction).
+    fn race_by_t_test(
         &self,
         trials: &mut Trials<'_>,
         children: &[Changes],

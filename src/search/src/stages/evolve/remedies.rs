@@ -45,18 +45,20 @@ pub(crate) struct SystemRemedies<'a> {
 }
 
 impl<'a> SystemRemedies<'a> {
-    /// `calm` is the baseline without faults.
+    /// Groups the genes of a space into remedies. `calm` is the baseline's reading without faults.
     pub(crate) fn new(space: &'a Space, calm: Option<&Reading>) -> Self {
         let mut by_name: BTreeMap<&str, Vec<Dial<'a>>> = BTreeMap::new();
         for gene in &space.genes {
             by_name.entry(gene.remedy()).or_default();
         }
-        let mut all = Dial::all(space);
-        all.shared_sort_by_key(|dial| hms_settings::remedy_of(dial.setting().name));
-        for dial in all {
+
+        let mut dials = Dial::all(space);
+        dials.shared_sort_by_key(|dial| hms_settings::remedy_of(dial.setting().name));
+        for dial in dials {
             by_name.entry(dial.widest().remedy()).or_default().push(dial);
         }
 
+        // A remedy is known by the position of its name in alphabetical order.
         let position = |gene: &Gene| by_name.range(..gene.remedy()).count();
         let tail = |gene: &Gene| calm.map_or(0.0, |calm| tail_of_responses(gene, calm));
         SystemRemedies {
@@ -108,7 +110,7 @@ impl<'a> SystemRemedies<'a> {
         ways
     }
 
-    /// The same for one setting; none if the candidate leaves it alone.
+    /// The ways to soften one setting; none if the candidate leaves it alone.
     fn towards_baseline(&self, dial: &Dial<'_>, changes: &Changes) -> Vec<Vec<Changes>> {
         let Some((&position, &value)) = dial.part(changes).first_key_value() else {
             return Vec::new();
@@ -124,6 +126,7 @@ impl<'a> SystemRemedies<'a> {
             Some(_) if value < gene.values_below_baseline() => &[1],
             Some(_) => &[-1],
         };
+
         let way = |direction: &isize| {
             let turned = MILDER_STEPS.map(|steps| dial.turned(changes, direction * steps));
             let mut way: Vec<Changes> = turned.into_iter().flatten().collect();
@@ -228,13 +231,14 @@ impl<'a> SystemRemedies<'a> {
             lists.push(TIMES_P99.map(|times| self.timeouts_by_callee(dial, times)).to_vec());
         }
 
-        // Episodes strike every service, so a change at one of them gains little. It is tried last.
+        // Episodes affect every service, so a change at one of them gains little. It is tried last.
         let local = interleaved(self.at_single_services(dial));
         let mut parts = if self.space.scenario.episodes.is_some() {
             [interleaved(lists), local].concat()
         } else {
             interleaved([lists, vec![local]].concat())
         };
+
         parts.retain(|part| !part.is_empty());
         parts.into_iter().map(|part| dial.replaced(parent, part)).collect()
     }
@@ -272,6 +276,7 @@ impl<'a> SystemRemedies<'a> {
             [-1, 1, -2, 2, -4, 4].into_iter().filter_map(|steps| dial.turned(parent, steps));
         let values = turned.chain(other_choices(dial, parent)).collect();
 
+        // Besides its value, the places in which the setting is changed can vary.
         let mut places = Vec::new();
         for (&gene, &value) in &present {
             let wider = dial.everywhere(self.space.genes[gene].values[value]);
@@ -365,6 +370,7 @@ impl Remedies for SystemRemedies<'_> {
         if parent.keys().any(|gene| self.remedy_of(*gene) == remedy) {
             return 1.0;
         }
+
         let of_dial = |dial: &Dial<'_>| {
             let weights =
                 dial.genes().map(|(position, gene)| gene.weight * self.relevance[position]);
@@ -372,8 +378,8 @@ impl Remedies for SystemRemedies<'_> {
         };
         let expected: f64 = self.dials[remedy].iter().map(of_dial).sum();
 
-        // The table's weights span four decades, and are only a guess. The root lets the first
-        // mutation of an unlikely remedy come before the tenth of a likely one.
+        // The table's weights span four orders of magnitude, and are only a guess. The fourth root
+        // lets the first mutation of an unlikely remedy come before the tenth of a likely one.
         expected.sqrt().sqrt().max(f64::EPSILON) / f64::from(1 + self.idle[remedy])
     }
 
@@ -387,11 +393,12 @@ impl Remedies for SystemRemedies<'_> {
                 self.additions(dial, parent)
             });
         }
-        lists.insert(lists.len().min(1), self.joint_changes(parent, remedy));
-        lists.push(
-            [vec![self.without(parent, remedy)], self.narrowed(parent, remedy, None)].concat(),
-        );
 
+        lists.insert(lists.len().min(1), self.joint_changes(parent, remedy));
+        let removed = self.without(parent, remedy);
+        lists.push([vec![removed], self.narrowed(parent, remedy, None)].concat());
+
+        // Interleaving gives each kind of mutation its first try before any gets a second.
         let mut seen = BTreeSet::from([parent.clone()]);
         for list in &mut lists {
             list.retain(|mutant| seen.insert(mutant.clone()));
@@ -418,6 +425,8 @@ impl Remedies for SystemRemedies<'_> {
             .find(|changes| self.space.is_valid(changes))
             .unwrap_or_else(|| self.space.valid_part_beside(child, parent));
 
+        // A child with the parent's effective settings would only repeat its trials. With fewer
+        // changes it is still worth having, since its price is lower.
         let is_same = changes.len() >= parent.len() && self.space.are_equivalent(&changes, parent);
         (!is_same && self.space.is_valid(&changes)).then_some(changes)
     }

@@ -59,7 +59,7 @@ impl Hurdle {
         Ok(true)
     }
 
-    /// The kinds of its stalls.
+    /// The kinds of the stalls among the hurdle's hazards.
     fn stalls(&self, trials: &Trials<'_>) -> Vec<EpisodeKind> {
         let Hurdle::Hazards(positions) = self else { return Vec::new() };
         let kind = |position: &usize| match trials.hazard(*position) {
@@ -70,7 +70,7 @@ impl Hurdle {
     }
 }
 
-/// What may be done to a guilty remedy.
+/// The repairs that are allowed for a guilty remedy.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Mending {
     SoftenOrDrop,
@@ -100,6 +100,7 @@ impl Search<'_> {
     ) -> Result<(), Stopped> {
         self.update_blame(trials);
         self.remember(changes.clone(), [Some(0), None], "reuse");
+
         let rated = rate_one(trials, &self.scoring, changes, self.full_sample())?;
         self.note_obstacle(&rated);
         if rated.is_feasible() {
@@ -112,7 +113,7 @@ impl Search<'_> {
 
     /// Ranks the population anew after the gate has rejected a candidate, and races the repairs of
     /// that one. These count as a part of the last generation, but not towards the budget. Returns
-    /// its guilty changes.
+    /// the guilty changes of the rejected candidate.
     pub(crate) fn replace(
         &mut self,
         trials: &mut Trials<'_>,
@@ -122,6 +123,8 @@ impl Search<'_> {
     ) -> Result<Changes, Stopped> {
         self.resume(trials);
         let used = self.trials_used(trials);
+
+        // The last step is recorded again below, with the population that the new hazards leave.
         self.steps.pop();
         self.remember(rejected.clone(), [None; 2], "reuse");
         self.rate_population(trials)?;
@@ -130,16 +133,18 @@ impl Search<'_> {
         let guilty = self.repair(trials, rated, mending)?;
         if mending == Mending::OnlyDrop {
             let is_part =
-                |member: &Changes| member.keys().all(|at| member.get(at) == rejected.get(at));
+                |member: &Changes| member.keys().all(|gene| member.get(gene) == rejected.get(gene));
             self.retain(trials, |member| is_part(member) || Some(member) == passed)?;
         }
 
+        // A mutation that added nothing beside the guilty remedy may help without it.
         if let Some(genetic) = self.strategy.genetic() {
             genetic.forget_tries();
         }
 
-        // It may be the rejected one, and the gate has to end.
+        // The fallback finalist may be the rejected candidate, which would be chosen again forever.
         self.costly = None;
+
         self.gate_trials = trials.count() - used;
         self.last_progress = used;
         self.share_population();
@@ -162,7 +167,7 @@ impl Search<'_> {
             let Some(hurdle) = self.hurdle_of(trials, &blocked)? else { break };
             let (mut repairs, guilty) =
                 self.repairs_of(trials, &blocked.changes, &hurdle, mending)?;
-            self.suspicions.extend(guilty.iter().map(|remedy| (*remedy, hurdle.clone())));
+            self.past_violations.extend(guilty.iter().map(|remedy| (*remedy, hurdle.clone())));
             first_guilty.get_or_insert(guilty);
 
             let mut seen = BTreeSet::new();
@@ -170,6 +175,7 @@ impl Search<'_> {
             let parent = self.positions.get(&blocked.changes).map(|position| *position as u64);
             for repair in &repairs {
                 self.remember(repair.clone(), [parent, None], "repair");
+                // With no parent on record, a repair has to beat the leader.
                 self.parents.remove(repair);
             }
 
@@ -181,7 +187,8 @@ impl Search<'_> {
         Ok(first_guilty.unwrap_or_default())
     }
 
-    /// Where a candidate has failed; `None` if one of its trials has no result.
+    /// The cases in which a candidate violates a constraint; `None` if it is feasible, or if one of
+    /// its trials has no result.
     fn hurdle_of(
         &self,
         trials: &mut Trials<'_>,
@@ -192,7 +199,8 @@ impl Search<'_> {
             None => return Ok(None),
             Some(Obstacle::Limit(condition)) => condition,
             Some(Obstacle::Hazard) => {
-                // A repair for one of them would only fail at the next.
+                // The rating stops at the first failed hazard, but a repair for that one alone
+                // would only fail at the next.
                 let mut failed = Vec::new();
                 for position in 0..trials.hazards() {
                     if trials.excess_in_hazard(changes, position)? > 0.0 {
@@ -225,16 +233,16 @@ impl Search<'_> {
         let mut current = blocked.clone();
         let mut safe_parts = Vec::new();
         while safe_parts.is_empty() && !current.is_empty() {
-            let mut rests = Vec::new();
+            let mut ablations = Vec::new();
             for remedy in self.suspects(&current) {
                 let rest = self.space.valid_part(&self.remedies.without(&current, remedy));
-                rests.push((hurdle.violation(trials, &rest)?, rest));
+                ablations.push((hurdle.violation(trials, &rest)?, rest));
             }
-            rests.shared_sort_by(|(first, _), (second, _)| first.total_cmp(second));
+            ablations.shared_sort_by(|(first, _), (second, _)| first.total_cmp(second));
 
-            current.clone_from(&rests[0].1);
-            rests.retain(|(violation, _)| *violation == 0.0);
-            safe_parts.extend(rests.into_iter().map(|(_, rest)| rest));
+            current.clone_from(&ablations[0].1);
+            ablations.retain(|(violation, _)| *violation == 0.0);
+            safe_parts.extend(ablations.into_iter().map(|(_, rest)| rest));
         }
 
         let mut guilty = BTreeSet::new();
@@ -259,7 +267,8 @@ impl Search<'_> {
             }
         }
 
-        // A way goes on while its candidate fails in another hazard, or it would be lost in the race.
+        // Each way gives its first candidate that passes. It must pass the other hazards too, since
+        // the race would drop it otherwise.
         let all_hazards = Hurdle::Hazards((0..trials.hazards()).rev().collect());
         for way in ways {
             for child in way.into_iter().filter(|child| self.space.is_valid(child)) {
@@ -289,12 +298,15 @@ impl Search<'_> {
         hurdle: &Hurdle,
     ) -> Vec<Vec<Changes>> {
         let target = match hurdle {
-            Hurdle::Hazards(all) => all.iter().rev().find_map(|at| trials.hazard(*at).service()),
+            Hurdle::Hazards(positions) => {
+                positions.iter().rev().find_map(|position| trials.hazard(*position).service())
+            }
             Hurdle::Limits(_, seeds) => {
                 let episode = self.space.scenario.episode(seeds[0]);
                 episode.and_then(|episode| episode.service).map(|service| service.index())
             }
         };
+
         let narrowed = self.remedies.narrowed(changes, remedy, target);
         let mut ways = self.remedies.milder(changes, remedy);
         ways.extend(narrowed.into_iter().map(|child| vec![child]));
