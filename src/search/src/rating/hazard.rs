@@ -14,7 +14,7 @@ const FIRST_CASES: usize = 2;
 /// the gate rejects. It still meets the whole gate before it is recommended.
 const MARGIN: f64 = 0.9;
 
-/// Where a candidate has failed.
+/// A regression test for later candidates: the cases in which an earlier one has failed.
 #[derive(Debug)]
 pub(crate) enum Hazard {
     /// It was worse there, or did harm.
@@ -73,7 +73,8 @@ impl WorstCases {
         &self.cases.condition
     }
 
-    /// How much of the setback a stack keeps, 0 if it passes, and the trials that this has taken.
+    /// Runs a stack in these cases. Returns the share of the setback by which it exceeds what is
+    /// allowed (0 if it passes), and the number of trials.
     pub(super) fn excess(
         &self,
         table: &Table<'_>,

@@ -21,7 +21,7 @@ use crate::genes::space::Changes;
 use crate::plan::conditions::Condition;
 use crate::plan::seeds::Sample;
 
-/// A candidate and how it did on a sample.
+/// A candidate with its rating on a sample of seeds.
 #[derive(Clone, Debug)]
 pub(crate) struct Rated {
     pub(crate) changes: Changes,
@@ -32,7 +32,8 @@ pub(crate) struct Rated {
     /// The sum of the violations of all constraints in all conditions of the sample; infinite if a
     /// trial failed.
     pub(crate) violation: f64,
-    /// The last place in which it violates one. Later places have fewer cases.
+    /// The last condition or hazard in which the candidate violates a constraint. Later ones have
+    /// fewer cases.
     pub(crate) obstacle: Option<Obstacle>,
 }
 
@@ -50,8 +51,8 @@ impl Rated {
         self.violation == 0.0
     }
 
-    /// Whether it scores at least as high as `other`, and violates the constraints no more. One that
-    /// fails a hazard never is.
+    /// Whether this candidate scores at least as high as `other`, violates the constraints no more,
+    /// and passes all hazards.
     pub(crate) fn is_no_worse_than(&self, other: &Rated) -> bool {
         self.score >= other.score && self.violation <= other.violation && !self.fails_hazard()
     }
@@ -60,8 +61,8 @@ impl Rated {
         matches!(self.obstacle, Some(Obstacle::Hazard))
     }
 
-    /// Better candidates come first: feasible ones before the others, then by score (after Deb
-    /// 2000).
+    /// Orders candidates from the best: feasible ones first (after the feasibility rules of Deb
+    /// 2000), then by score less violation. The changes break ties, so the order is total.
     pub(crate) fn order(&self, other: &Rated) -> Ordering {
         let by_score = (other.score - other.violation).total_cmp(&(self.score - self.violation));
         other
@@ -85,20 +86,23 @@ pub(crate) fn rate(
     trials.run(candidates, &batches)?;
 
     let hazards = if sample.others.is_empty() { 0 } else { trials.hazards() };
-    let mut all = Vec::new();
+    let mut ratings = Vec::new();
     for changes in candidates {
         // On two seeds, chance alone can exceed a limit. So more of them decide.
         let mut batches = batches.clone();
-        for batch in batches.iter_mut().filter(|(condition, _)| *condition != Condition::Scenario) {
-            let violation = trials.violation(changes, *batch)?;
+        for (condition, seeds) in
+            batches.iter_mut().filter(|(condition, _)| *condition != Condition::Scenario)
+        {
+            let violation = trials.violation(changes, (*condition, *seeds))?;
             if violation > 0.0 && violation.is_finite() {
-                batch.1 = trials.plan.seeds.of_closer_look();
-                trials.run(std::slice::from_ref(changes), &[*batch])?;
+                *seeds = trials.plan.seeds.of_closer_look();
+                trials.run(std::slice::from_ref(changes), &[(*condition, *seeds)])?;
             }
         }
 
         let mut rated = rate_in_conditions(trials, scoring, changes, &batches);
-        // The newest hazard comes first, since it stops most.
+
+        // One failed hazard settles it. The newest comes first, since it stops most candidates.
         for position in (0..hazards).rev() {
             let excess = trials.excess_in_hazard(changes, position)?;
             if excess > 0.0 {
@@ -107,9 +111,9 @@ pub(crate) fn rate(
                 break;
             }
         }
-        all.push(rated);
+        ratings.push(rated);
     }
-    Ok(all)
+    Ok(ratings)
 }
 
 /// [`rate`] for a single candidate.
@@ -137,6 +141,7 @@ fn rate_in_conditions(
         violation: 0.0,
         obstacle: None,
     };
+
     for &(condition, seeds) in batches {
         // A baseline that fails leaves nothing to compare with. The verdict reports it.
         let Ok(baseline) = trials.mean(BASELINE, (condition, seeds)) else { continue };
@@ -144,11 +149,13 @@ fn rate_in_conditions(
             rated.violation = f64::INFINITY;
             continue;
         };
+
         let violation = trials.known_violation(changes, (condition, seeds));
         if violation > 0.0 {
             rated.violation += violation;
             rated.obstacle = Some(Obstacle::Limit(condition));
         }
+
         if condition == Condition::Scenario {
             rated.gain = scoring.gain(&baseline, &candidate);
             rated.score = scoring.score(&baseline, &candidate, trials.plan.space.size(changes));

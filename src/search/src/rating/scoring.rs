@@ -71,6 +71,7 @@ impl Scoring {
             |figures: &Figures| figures.error_rate + FALLBACK_PRICE * figures.fallback_rate;
         let fewer_errors =
             (errors(baseline) - errors(candidate)) / errors(&self.unit).max(LOSS_MIN);
+
         let gains = self.criteria.objectives.iter().enumerate().map(|(at, objective)| {
             let unit = self.unit.loss(at).abs().max(objective.least_unit());
             let gain = (baseline.loss(at) - candidate.loss(at)) / unit;
@@ -90,8 +91,9 @@ impl Scoring {
         self.gain(candidate, &Figures::default()).abs()
     }
 
-    /// The gain less the price of its [`size`](crate::genes::space::Space::size) and of what it
-    /// uses. The baseline scores 0, and higher is better.
+    /// A candidate's fitness: its gain less the price of its
+    /// [`size`](crate::genes::space::Space::size) and of the resources that it uses. The baseline
+    /// scores 0, and higher is better.
     pub(crate) fn score(&self, baseline: &Figures, candidate: &Figures, size: f64) -> f64 {
         let price = REMEDY_PRICE * size
             + self.price_of_replicas(baseline, candidate)
@@ -107,20 +109,24 @@ impl Scoring {
         if added <= 0.0 || today <= 0.0 || self.criteria.trades(Constraint::Replicas) {
             return 0.0;
         }
+
         let discounted = added.min(self.criteria.second_replicas * today);
         (SECOND_REPLICAS_PRICE * discounted + REPLICAS_PRICE * (added - discounted)) / today
     }
 
+    /// The price of the CPU time that a candidate adds to the stack, unless that is an objective.
     fn price_of_overhead(&self, baseline: &Figures, candidate: &Figures) -> f64 {
-        let [before, after] = [baseline, candidate].map(|figures| Constraint::Overhead.of(figures));
+        let before = Constraint::Overhead.of(baseline);
+        let after = Constraint::Overhead.of(candidate);
         let is_due = after > before && !self.criteria.trades(Constraint::Overhead);
         if is_due { OVERHEAD_PRICE * (after - before) / before.max(OVERHEAD_MIN) } else { 0.0 }
     }
 
     /// The shares by which a candidate comes nearer to the constraints that the baseline misses.
     fn repair(&self, baseline: &Figures, candidate: &Figures) -> f64 {
-        let [before, after] =
-            [baseline, candidate].map(|figures| self.criteria.misses(baseline, figures));
+        let before = self.criteria.misses(baseline, baseline);
+        let after = self.criteria.misses(baseline, candidate);
+
         let missed = self.criteria.misses(&self.unit, &self.unit).into_iter().enumerate();
         missed
             .filter(|(_, unit)| *unit > 0.0)

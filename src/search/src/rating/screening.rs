@@ -35,7 +35,7 @@ impl FaultRise {
 }
 
 impl Trials<'_> {
-    /// Runs a candidate under each of these on one seed.
+    /// Screens a candidate: runs it under each set of faults on one seed.
     pub(crate) fn screen(
         &mut self,
         candidate: &Changes,
@@ -43,30 +43,35 @@ impl Trials<'_> {
     ) -> Result<Vec<FaultRise>, Stopped> {
         let seeds = self.plan.seeds.of_attack();
         let sites = &self.plan.faults.sites;
+
         // The seed depends on the faults alone, so that later attacks find the baseline's trials.
         let seed_of = |faults: &Faults| {
             let position = sites.iter().position(|site| *site == faults[0].site);
             std::slice::from_ref(&seeds[position.unwrap_or(0) % seeds.len()])
         };
-        self.rises(candidate, &Vec::from_iter(all.iter().map(|faults| (faults, seed_of(faults)))))
+        let batches: Vec<_> = all.iter().map(|faults| (faults, seed_of(faults))).collect();
+        self.rises(candidate, &batches)
     }
 
-    /// The same on all seeds of an attack.
+    /// Like [`Trials::screen`], but on all seeds of an attack.
     pub(crate) fn look_closer(
         &mut self,
         candidate: &Changes,
         all: &[Faults],
     ) -> Result<Vec<FaultRise>, Stopped> {
         let seeds = self.plan.seeds.of_attack();
-        self.rises(candidate, &Vec::from_iter(all.iter().map(|faults| (faults, &seeds[..]))))
+        let batches: Vec<_> = all.iter().map(|faults| (faults, &seeds[..])).collect();
+        self.rises(candidate, &batches)
     }
 
+    /// Runs a candidate in each batch, and compares its errors and collapses with the baseline's.
     fn rises(
         &mut self,
         candidate: &Changes,
         batches: &[(&Faults, &[Seed])],
     ) -> Result<Vec<FaultRise>, Stopped> {
         self.run(std::slice::from_ref(candidate), batches)?;
+
         let of_batch = |&(faults, seeds): &(&Faults, &[Seed])| {
             let paired = self.paired(candidate, (faults, seeds));
             let rises = [Figure::Errors, Figure::Collapse].map(|figure| paired.worst(figure));
@@ -118,7 +123,12 @@ impl Stall {
         while worst.size >= SUSPICIOUS_SIZE && waits + 1 < reacts {
             let level = waits.midpoint(reacts);
             let rise = trials.screen(candidate, &[self.faults(level)])?.remove(0);
-            *(if 2.0 * rise.size >= worst.size { &mut reacts } else { &mut waits }) = level;
+            let has_reacted = 2.0 * rise.size >= worst.size;
+            if has_reacted {
+                reacts = level;
+            } else {
+                waits = level;
+            }
             if rise.size > worst.size {
                 worst = rise;
             }

@@ -66,7 +66,7 @@ struct Key {
     size: Size,
 }
 
-/// What the trials of one seed have given.
+/// The results of the trials of one seed.
 #[derive(Clone)]
 struct Observed {
     /// One for each scenario. Only a campaign has several.
@@ -241,7 +241,9 @@ impl<'a> Trials<'a> {
             (Hazard::AnyLength(known), Hazard::AnyLength(new)) => known == new,
             _ => false,
         };
+
         if !self.hazards.iter().any(is_same) {
+            // The rejected candidate is known to fail here, so it need not run these cases again.
             self.hazards.push((hazard, BTreeMap::from([(rejected.clone(), 1.0)])));
         }
     }
@@ -291,6 +293,7 @@ impl<'a> Trials<'a> {
                 self.violation(changes, (*condition, &seeds.clone()))?
             }
         };
+
         self.hazards[position].1.insert(changes.clone(), excess);
         Ok(excess)
     }
@@ -305,8 +308,8 @@ impl<'a> Trials<'a> {
         Ok(self.known_violation(changes, batch))
     }
 
-    /// The same on seeds that the candidate has run. A baseline that fails leaves nothing to
-    /// compare with, which the verdict reports.
+    /// A candidate's violation on seeds that it has run; infinite if one of its trials has failed.
+    /// A baseline that fails leaves nothing to compare with, which the verdict reports.
     pub(crate) fn known_violation(&self, changes: &Changes, batch: (Condition, &[Seed])) -> f64 {
         match [BASELINE, changes].map(|side| self.figures(side, batch)) {
             [Ok(before), Ok(after)] => {
@@ -318,7 +321,7 @@ impl<'a> Trials<'a> {
         }
     }
 
-    /// The few seeds on which it shows best that a candidate exceeds a limit. It has run them all.
+    /// The few seeds on which a candidate exceeds a limit most, among some that it has run.
     pub(crate) fn seeds_beyond_limits(
         &self,
         changes: &Changes,
@@ -327,6 +330,8 @@ impl<'a> Trials<'a> {
         let excess = |seed: &Seed| self.known_violation(changes, (condition, &[*seed]));
         let mut worst = ranked(seeds.iter().copied(), excess);
         worst.truncate(CASES);
+
+        // The limits apply to means, so the worst single seeds need not exceed one together.
         let still_shows = self.known_violation(changes, (condition, &worst)) > 0.0;
         if still_shows { worst } else { seeds.to_vec() }
     }
@@ -382,7 +387,8 @@ impl<'a> Trials<'a> {
         self.count
     }
 
-    /// Runs the candidates, and the baseline, on all seeds of the variants that they have not met.
+    /// Runs the candidates on some batches of seeds. The baseline runs them too, so that every
+    /// trial has its pair.
     pub(crate) fn run<C: Clone + Into<Variant>>(
         &mut self,
         candidates: &[Changes],
@@ -394,7 +400,7 @@ impl<'a> Trials<'a> {
         self.run_each(runs)
     }
 
-    /// Runs each candidate on seeds of its own.
+    /// Runs each candidate on seeds of its own. Trials whose results are known are skipped.
     pub(crate) fn run_each<'r>(
         &mut self,
         runs: impl Iterator<Item = (&'r Changes, Variant, &'r [Seed])>,
@@ -407,6 +413,7 @@ impl<'a> Trials<'a> {
                 missing.entry(key.clone()).or_default().insert(*seed);
             }
         }
+
         let keys: Vec<&Key> = missing.keys().collect();
         self.prepare_variants(keys.iter().map(|key| &key.variant));
         let inputs = self.inputs_of(&keys);
@@ -446,6 +453,7 @@ impl<'a> Trials<'a> {
         for run in &pending {
             seeded.extend(run.scenarios.iter().map(|inputs| inputs.with_seed(run.seed)));
         }
+
         let mut readings = self.table.read(&seeded, self.size)?;
         self.count += readings.len() as u64;
         for run in pending {
@@ -463,9 +471,10 @@ impl<'a> Trials<'a> {
 
     /// Makes the baseline's inputs for those of the variants that are new.
     fn prepare_variants<'c>(&mut self, variants: impl Iterator<Item = &'c Variant>) {
-        let new =
-            BTreeSet::from_iter(variants.filter(|variant| !self.variants.contains_key(variant)));
-        let new = Vec::from_iter(new);
+        let new: BTreeSet<&Variant> =
+            variants.filter(|variant| !self.variants.contains_key(variant)).collect();
+        let new: Vec<&Variant> = new.into_iter().collect();
+
         let inputs = self.table.runner().map(&new, |variant| match variant {
             Variant::Condition(condition) => {
                 Ok(self.plan.conditions[self.phase][condition].clone())

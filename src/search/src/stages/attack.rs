@@ -134,8 +134,9 @@ pub(crate) fn find_weaknesses(
     let space = &plan.faults;
     let is_changed =
         |service| candidate.keys().any(|gene| plan.space.genes[*gene].services.contains(&service));
-    let mut sites: Vec<Site> = space.sites.clone();
+
     // Services that the candidate does not change are attacked last.
+    let mut sites: Vec<Site> = space.sites.clone();
     sites.shared_sort_by_key(|site| !site.service().is_none_or(is_changed));
 
     let rng = Rng::new(plan.seeds.gate.derive("evolve/attack", 0), 1);
@@ -166,7 +167,9 @@ pub(crate) fn find_weaknesses(
     for stall in worst_stalls(tried.iter().chain(&aimed)) {
         aimed.push(stall.at_worst_length(trials, candidate)?);
     }
-    aimed.iter().for_each(|rise| exploration.tell(rise.faults.clone(), rise.severity()));
+    for rise in &aimed {
+        exploration.tell(rise.faults.clone(), rise.severity());
+    }
 
     // Single faults have places of their own, since the gate may be stricter with them.
     let mut suspects = Vec::new();
@@ -176,9 +179,10 @@ pub(crate) fn find_weaknesses(
         suspects.extend(severe.take(SUSPECTS).map(|(faults, _)| faults.clone()));
     }
 
+    // A rise on one seed may be chance, so the suspects run all seeds of the attack.
     let worse = trials.look_closer(candidate, &suspects)?.into_iter().filter(|rise| rise.is_worse);
     let weaknesses = ranked(worse, |rise| rise.size).into_iter().map(|rise| rise.faults);
-    let distinct = BTreeSet::from_iter(tried.iter().chain(&aimed).map(|rise| &rise.faults));
+    let distinct: BTreeSet<&Faults> = tried.iter().chain(&aimed).map(|rise| &rise.faults).collect();
     Ok((weaknesses.collect(), distinct.len()))
 }
 

@@ -1,5 +1,5 @@
-//! Chooses the winner, removes the changes that it does not need, and measures
-//! what each remaining one gives.
+//! Chooses the winner, prunes its needless changes by backward elimination, and measures the share
+//! of each remaining one by ablation.
 
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
@@ -14,7 +14,7 @@ use crate::rating::scoring::{REMEDY_PRICE, Scoring};
 use crate::rating::trials::{BASELINE, Trials};
 use crate::rating::{Rated, rank, rate, rate_one};
 
-/// [`give_same_runs`] splits the seeds into so many batches, to stop at the first difference.
+/// The most batches into which [`give_same_runs`] splits the seeds, so that it can stop early.
 const SAME_RUNS_LOOKS: usize = 6;
 
 impl Run<'_> {
@@ -34,8 +34,8 @@ impl Run<'_> {
 }
 
 /// Finds the best of some candidates, and removes the changes that it does not need. Of values that
-/// give the same runs, it takes the nearest to the baseline's. Returns all that was rated
-/// in all conditions, the winner first.
+/// give the same runs, it takes the nearest to the baseline's. Returns the candidates that were
+/// rated in all conditions, the winner first.
 pub(crate) fn choose_among(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
@@ -52,10 +52,12 @@ pub(crate) fn choose_among(
         return rate(trials, scoring, &[Changes::new()], validation);
     }
 
-    while let Some(simpler) = simplify(trials, scoring, &finalists[0], sample)? {
+    // Pruning repeats, since removing one change can make another needless.
+    while let Some(simpler) = prune(trials, scoring, &finalists[0], sample)? {
         finalists.retain(|finalist| finalist.changes != simpler.changes);
         finalists.insert(0, simpler);
     }
+
     while let Some(milder) = milder_twin(trials, scoring, &finalists[0], sample)? {
         finalists.retain(|finalist| finalist.changes != milder.changes);
         finalists.insert(0, milder);
@@ -81,6 +83,7 @@ fn milder_twin(
         let Some(milder) = space.genes[gene].step_to_baseline(value) else { continue };
         let mut twin = winner.changes.clone();
         twin.insert(gene, milder);
+
         if space.is_valid(&twin)
             && give_same_runs(trials, [&winner.changes, &twin], sample.scenario)?
         {
@@ -99,9 +102,9 @@ fn give_same_runs(
     candidates: [&Changes; 2],
     seeds: &[Seed],
 ) -> Result<bool, Stopped> {
-    for some in seeds.chunks(seeds.len().div_ceil(SAME_RUNS_LOOKS).max(1)) {
-        trials.run(&candidates.map(Clone::clone), &[(Condition::Scenario, some)])?;
-        for seed in some {
+    for batch in seeds.chunks(seeds.len().div_ceil(SAME_RUNS_LOOKS).max(1)) {
+        trials.run(&candidates.map(Clone::clone), &[(Condition::Scenario, batch)])?;
+        for seed in batch {
             let [first, second] =
                 candidates.map(|changes| Some(&trials.reading(changes, *seed)?.impact));
             if first != second {
@@ -125,13 +128,14 @@ pub(crate) fn cases_by(
     else {
         return Ok(seeds.to_vec());
     };
+
     let figures = before.iter().zip(&after).map(|(before, after)| figure(before, after));
-    let mut cases = Vec::from_iter(figures.zip(seeds));
+    let mut cases: Vec<(f64, &Seed)> = figures.zip(seeds).collect();
     cases.shared_sort_by(|(first, _), (second, _)| second.total_cmp(first));
     Ok(cases.into_iter().map(|(_, seed)| *seed).collect())
 }
 
-/// One in so many of some seeds: those on which the winner gains most.
+/// The seeds on which the winner gains most. The method says how many; without episodes, all.
 fn gainful_cases(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
@@ -142,6 +146,7 @@ fn gainful_cases(
     if one_in == 1 {
         return Ok(seeds.to_vec());
     }
+
     let mut cases = cases_by(trials, winner, seeds, |before, after| scoring.gain(before, after))?;
     cases.truncate(seeds.len().div_ceil(one_in));
     Ok(cases)
@@ -160,7 +165,7 @@ pub(crate) fn cases_for_shares(
         cases = gainful_cases(trials, scoring, winner, &cases)?;
     }
 
-    let (_, losses) = lost_without_each(trials, scoring, winner, &cases)?;
+    let (_, losses) = ablate_each(trials, scoring, winner, &cases)?;
     if losses.iter().any(|loss| *loss <= 0.0) {
         let more: Vec<&Seed> = choice_seeds.iter().filter(|seed| !cases.contains(seed)).collect();
         cases.extend(more);
@@ -168,8 +173,8 @@ pub(crate) fn cases_for_shares(
     Ok(cases)
 }
 
-/// The winner's gain, and how much of it is lost without each change.
-fn lost_without_each(
+/// Leave-one-out ablation: the winner's gain, and how much of it is lost without each change.
+fn ablate_each(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
     winner: &Changes,
@@ -177,14 +182,16 @@ fn lost_without_each(
 ) -> Result<(f64, Vec<f64>), Stopped> {
     let sample = Sample::new(seeds, &[]);
     let gain = rate_one(trials, scoring, winner, sample)?.gain;
+
     let parts = trials.plan.space.without_each(winner);
     let reduced = rate(trials, scoring, &parts, sample)?;
     Ok((gain, reduced.iter().map(|rest| gain - rest.gain).collect()))
 }
 
-/// The winner with fewer changes, if that scores no lower on the sample and violates no more
-/// constraints. Only changes that do not earn their price in the [`gainful_cases`] are tried.
-fn simplify(
+/// One round of backward elimination: the winner with fewer changes, if that scores no lower on the
+/// sample and violates the constraints no more. Only changes that do not earn their price in the
+/// [`gainful_cases`] are tried.
+fn prune(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
     winner: &Rated,
@@ -195,13 +202,16 @@ fn simplify(
     let validation = &plan.seeds.validation[..];
     let seeds = if sample.scenario.starts_with(validation) { validation } else { sample.scenario };
     let cases = gainful_cases(trials, scoring, changes, seeds)?;
-    let (_, losses) = lost_without_each(trials, scoring, changes, &cases)?;
+    let (_, losses) = ablate_each(trials, scoring, changes, &cases)?;
 
+    // A change is doubtful if the gain that depends on it does not cover what its removal may save.
     let mut doubtful = Vec::new();
     for (&gene, loss) in changes.keys().zip(losses) {
         let rest = plan.space.without(changes, gene);
+        // The ablation may have run only some of the seeds. The others count as gaining nothing.
         let earned = loss * cases.len() as f64 / seeds.len() as f64;
         let price = REMEDY_PRICE * (plan.space.size(changes) - plan.space.size(&rest));
+
         // The rest of the winner's score is the price of what it uses, which may go with a change.
         let other_prices = winner.gain - winner.score - REMEDY_PRICE * plan.space.size(changes);
         if earned <= price + other_prices.max(0.0) {
@@ -217,6 +227,8 @@ fn simplify(
         return Ok(Some(simplest));
     }
 
+    // Two changes that replace each other both look needless. So they now go one at a time, the
+    // least useful first.
     let mut simplest: Option<Rated> = None;
     for change in &doubtful {
         let best = simplest.as_ref().unwrap_or(winner);
@@ -226,7 +238,7 @@ fn simplify(
     Ok(simplest)
 }
 
-/// Rates a part of the `best` candidate; `None` if it is no valid and smaller one, or is worse.
+/// Rates a part of the `best` candidate; `None` if it is empty, not smaller, invalid or worse.
 fn rate_if_no_worse(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
@@ -238,10 +250,11 @@ fn rate_if_no_worse(
         return Ok(None);
     }
 
-    // The other conditions and the hazards run only for one that holds up in the scenario.
+    // The other conditions and the hazards run only for a part that holds up in the scenario.
     if !rate_one(trials, scoring, part, Sample { others: &[], ..sample })?.is_no_worse_than(best) {
         return Ok(None);
     }
+
     let rated = rate_one(trials, scoring, part, sample)?;
     Ok(rated.is_no_worse_than(best).then_some(rated))
 }
@@ -254,7 +267,8 @@ pub(crate) fn shares(
     winner: &Changes,
     seeds: &[Seed],
 ) -> Result<Vec<f64>, Stopped> {
-    let (gain, losses) = lost_without_each(trials, scoring, winner, seeds)?;
+    let (gain, losses) = ablate_each(trials, scoring, winner, seeds)?;
+
     // No change counts for more than the whole gain. Without it, its partner may do much harm,
     // which says nothing about the gain.
     let losses: Vec<f64> = losses.iter().map(|loss| loss.min(gain).max(0.0)).collect();

@@ -1,5 +1,8 @@
 //! The verdict on the winner. If the held-out seeds show harm, or an exceeded limit without the
 //! scenario's faults, the winner is replaced, and its successor gets new ones.
+//!
+//! The winner was selected for its results on the search and validation seeds, so these overstate
+//! its gain (the winner's curse). The held-out seeds had no part in that choice.
 
 use hms_study::outcomes::Stopped;
 use hms_study::outcomes::difference::pairs_for_power;
@@ -22,10 +25,15 @@ use crate::rating::trials::BASELINE;
 const VERDICTS_MAX: usize = 3;
 
 impl Run<'_> {
+    /// Judges the winner on held-out seeds, and replaces it while the verdict objects and further
+    /// verdicts are allowed.
     pub(super) fn confirm(&mut self) -> Result<(), SearchError> {
         loop {
             self.show(Phase::Confirming, self.plan.verdict_trials());
             let mut confirmation = self.reach_verdict()?;
+
+            // Only harm or an exceeded limit leads to another verdict. Trying again after an
+            // inconclusive one would confirm gains that are only chance.
             let has_verdicts_left = self.effort.earlier_verdicts + 1 < VERDICTS_MAX;
             if has_verdicts_left
                 && (self.guard.wants_another() || self.object_to_limits(&confirmation)?)
@@ -37,8 +45,9 @@ impl Run<'_> {
                 }
                 continue;
             }
-            confirmation
-                .conclude(self.guard.setbacks.clone(), self.guard.objections.first().cloned());
+
+            let objection = self.guard.objections.first().cloned();
+            confirmation.conclude(self.guard.setbacks.clone(), objection);
             if self.winner().is_empty() {
                 confirmation.finding = Finding::NothingFound;
             }
@@ -69,12 +78,15 @@ impl Run<'_> {
         Ok(false)
     }
 
+    /// Runs the winner and the baseline on held-out seeds, tests the gain, and reports any setback
+    /// to the gate.
     fn reach_verdict(&mut self) -> Result<Confirmation, SearchError> {
         let plan = self.plan;
         let count = self.count_cases(&self.winner().clone(), &self.scoring_of_gains());
         let seeds = plan.seeds.held_out(self.winner(), self.effort.earlier_verdicts, count);
         let sample = Sample::new(&seeds, &seeds[..plan.seeds.held_out_others]);
         self.run_held_out(sample)?;
+
         let hearing = Hearing {
             table: self.trials.table,
             criteria: self.trials.criteria(),
@@ -84,32 +96,38 @@ impl Run<'_> {
         };
         let stack = plan.space.apply(self.winner());
         let confirmation = hearing.compare(&stack)?;
+
         for judged in hearing.judge(&stack)? {
             self.guard.setbacks.extend(judged.setbacks());
             self.object(&judged, Evidence::Verdict, None);
         }
+
+        // The held-out trials are new cases, any of which may show harm.
         if plan.method.checks.contains(&Check::SingleCases) {
             self.check(Check::SingleCases)?;
         }
         Ok(confirmation)
     }
 
-    /// How many held-out cases it takes to confirm a gain like that on the validation seeds, or
-    /// fewer if the time limit demands it.
+    /// The sample size of a verdict, by a power analysis of the gains on the validation seeds. A
+    /// time limit may lower it.
     pub(super) fn count_cases(&mut self, changes: &Changes, scoring: &Scoring) -> usize {
         let seeds = &self.plan.seeds;
         let batch = (Condition::Scenario, &seeds.validation[..]);
         let [before, after] =
             [BASELINE, changes].map(|row| self.trials.figures(row, batch).unwrap_or_default());
-        let gains =
-            Vec::from_iter(before.iter().zip(&after).map(|(old, new)| scoring.gain(old, new)));
-        let counts =
-            (seeds.held_out_min..=seeds.held_out_max).step_by(seeds.held_out_min.div_ceil(2));
-        let needed = pairs_for_power(&gains, &Vec::from_iter(counts));
+        let gains: Vec<f64> =
+            before.iter().zip(&after).map(|(old, new)| scoring.gain(old, new)).collect();
+
+        let step = seeds.held_out_min.div_ceil(2);
+        let counts: Vec<usize> = (seeds.held_out_min..=seeds.held_out_max).step_by(step).collect();
+        let needed = pairs_for_power(&gains, &counts);
+
         let Surroundings { began, time: Some(time), pace: Some(pace), .. } = self.surroundings
         else {
             return needed;
         };
+
         // Each case takes two trials, and about one more for the rest of the verdict.
         let in_time =
             (pace.verdict_trials_in(time.saturating_sub(began.elapsed())) / 3).max(CASES_MIN);
@@ -123,18 +141,22 @@ impl Run<'_> {
     /// long as its longest trial.
     fn run_held_out(&mut self, sample: Sample<'_>) -> Result<(), Stopped> {
         let winner = &self.winner().clone();
+
         // The verdict may have few cases at the higher load. So more of them run at the cheaper
         // size of the choice, to find collapses.
         let more = &sample.scenario[..self.plan.seeds.held_out_higher_load];
         self.trials.run(std::slice::from_ref(winner), &[(Condition::HigherLoad, more)])?;
+
         let gainful = self.gainful_cases()?;
         let parts = evidence::first_runs(&mut self.trials, winner, [&gainful, sample.scenario])?;
-        let mut runs = Vec::from_iter(
-            parts.iter().map(|(rest, seeds)| (rest, Condition::Scenario.into(), &seeds[..])),
-        );
+        let mut runs: Vec<_> = parts
+            .iter()
+            .map(|(rest, seeds)| (rest, Condition::Scenario.into(), &seeds[..]))
+            .collect();
         for (condition, seeds) in sample.batches() {
             runs.extend([BASELINE, winner].map(|row| (row, condition.into(), seeds)));
         }
+
         self.trials.at(self.plan.sizes.verdict, |trials| trials.run_each(runs.into_iter()))
     }
 }

@@ -20,12 +20,12 @@ use crate::plan::conditions::{Condition, Conditions};
 use crate::plan::criteria::Criteria;
 use crate::plan::seeds::Sample;
 
-/// While the answer is open, each other condition gets up to so many seeds.
+/// The most seeds that each other condition gets while its result is inconclusive.
 const OTHER_SEEDS_MAX: usize = 18;
 /// A gain below this share of the baseline's loss is not worth a change, however sure it is.
 const GAIN_MIN: f64 = 0.02;
 
-/// What the held-out seeds say about the winner.
+/// The conclusion of a verdict about the winner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Finding {
@@ -133,6 +133,7 @@ impl Hearing<'_> {
             rows.iter_mut().for_each(|row| *row = row.with_stack(stack.clone()));
         }
         let readings = self.table.rows(&rows, seeds, self.size)?;
+
         let of_seed = |seed: usize| {
             let in_all: Result<Vec<_>, String> =
                 readings.iter().map(|row| row[seed].clone()).collect();
@@ -160,6 +161,7 @@ impl Hearing<'_> {
         criteria.leave_out_unnoticed(&mut before, &mut after);
         let baseline = criteria.over(&before);
         let optimized = criteria.over(&after);
+
         let evident = criteria.beyond_chance(&before, &after);
         let is_violated = |limit: &Constraint| {
             // A campaign's own limits hold in its scenarios, and excuse no errors elsewhere.
@@ -169,10 +171,11 @@ impl Hearing<'_> {
                 && criteria.excess(*limit, &baseline, &evident) > 0.0
         };
         let violated = Constraint::ALL.into_iter().filter(is_violated).collect();
+
         Ok(Comparison { condition, seeds: seeds.len(), baseline, optimized, violated })
     }
 
-    /// What a stack gains, and which limits it exceeds.
+    /// Tests a stack's gain over the baseline, and checks its limits in each condition.
     pub(crate) fn compare(&self, stack: &Configuration) -> Result<Confirmation, SearchError> {
         let criteria = self.criteria;
         let mut comparisons = Vec::new();
@@ -185,6 +188,7 @@ impl Hearing<'_> {
             }
             comparisons.push(comparison);
         }
+
         let seeds = self.sample.scenario;
         let mut before = self.figures(None, (Condition::Scenario, seeds))?;
         let mut after = self.figures(Some(stack), (Condition::Scenario, seeds))?;
@@ -195,11 +199,13 @@ impl Hearing<'_> {
                 Some(outcome) => outcome.improvement,
                 None => improvement(Aggregate::Mean, &error_rates([&before, &after])),
             };
+
         let measurements = comparisons[0].optimized.beside(&comparisons[0].baseline);
         let missed = criteria
             .stated
             .iter()
             .flat_map(|goals| goals.missed(&goals.evaluate(&measurements), &measurements));
+
         let rng = &mut Rng::new(seeds[0].derive("evolve/verdict", 0), 0);
         Ok(Confirmation {
             finding: overall_finding(&outcomes),
@@ -218,11 +224,12 @@ impl Hearing<'_> {
         })
     }
 
-    /// What a stack makes worse in each scenario of each condition.
+    /// Looks for the figures that a stack makes worse, in each scenario of each condition.
     pub(crate) fn judge(&self, stack: &Configuration) -> Result<Vec<Judged>, SearchError> {
-        let mut all = Vec::new();
+        let mut findings = Vec::new();
         let held_out = self.sample.scenario;
-        for (condition, first) in self.sample.batches() {
+        for (condition, first_seeds) in self.sample.batches() {
+            let most_seeds = first_seeds.len().max(OTHER_SEEDS_MAX).min(held_out.len());
             let scenarios = &self.conditions[&condition];
             for baseline in scenarios {
                 let place = if scenarios.len() > 1 {
@@ -232,20 +239,20 @@ impl Hearing<'_> {
                 };
                 let cases = Cases {
                     baseline: baseline.clone(),
-                    seeds: held_out[..first.len().max(OTHER_SEEDS_MAX).min(held_out.len())]
-                        .to_vec(),
+                    seeds: held_out[..most_seeds].to_vec(),
                     size: self.size,
                     occasion: condition.occasion(),
                     condition: format!("{}{place}", condition.phrase()),
                 };
-                let mut judged = cases.judge(self.table, stack, first.len())?;
+
+                let mut judged = cases.judge(self.table, stack, first_seeds.len())?;
                 judged
                     .rises
                     .retain(|(rise, _)| !self.criteria.accepts(rise.figure, Some(condition)));
-                all.push(judged);
+                findings.push(judged);
             }
         }
-        Ok(all)
+        Ok(findings)
     }
 }
 
@@ -253,10 +260,12 @@ impl Confirmation {
     /// Completes the finding with what the stack makes worse. An `objection` is a setback that is not
     /// tolerated.
     pub(crate) fn conclude(&mut self, mut setbacks: Vec<Setback>, objection: Option<Setback>) {
+        // The objection is listed first, and only once.
         setbacks.retain(|setback| Some(setback) != objection.as_ref());
         self.setbacks = objection.iter().cloned().chain(setbacks).collect();
         self.setbacks.dedup();
         self.objection = objection;
+
         if self.objection.is_some() {
             self.finding = Finding::Worse;
         } else if self.finding == Finding::Confirmed && !self.warnings().is_empty() {
@@ -265,14 +274,18 @@ impl Confirmation {
     }
 }
 
-/// Compares the figures of both sides on the same seeds in each objective.
+/// Tests the paired differences in each objective, by a sign-flip test with Holm's correction.
 fn test_objectives(criteria: &Criteria, before: &[Figures], after: &[Figures]) -> Vec<Outcome> {
     let question = |(at, objective): (usize, &Objective)| {
-        let pairs =
-            before.iter().zip(after).filter_map(|(old, new)| old.losses[at].zip(new.losses[at]));
-        Question::gain(objective.0.aggregate, &Vec::from_iter(pairs))
+        let pairs: Vec<(f64, f64)> = before
+            .iter()
+            .zip(after)
+            .filter_map(|(old, new)| old.losses[at].zip(new.losses[at]))
+            .collect();
+        Question::gain(objective.0.aggregate, &pairs)
     };
-    let questions = Vec::from_iter(criteria.objectives.iter().enumerate().map(question));
+    let questions: Vec<Question> = criteria.objectives.iter().enumerate().map(question).collect();
+
     let baseline = criteria.over(before);
     let optimized = criteria.over(after);
     let mut outcomes = Vec::new();
@@ -290,6 +303,7 @@ fn test_objectives(criteria: &Criteria, before: &[Figures], after: &[Figures]) -
         } else {
             Finding::Confirmed
         };
+
         outcomes.push(Outcome {
             objective: objective.clone(),
             baseline: objective.value(before),
@@ -315,6 +329,7 @@ fn overall_finding(outcomes: &[Outcome]) -> Finding {
         .find(|finding| outcomes.iter().any(|outcome| outcome.finding == *finding))
         .unwrap_or(Finding::Inconclusive)
 }
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -124,17 +124,19 @@ impl Cases {
     pub fn compare(&self, table: &Table<'_>, stack: &Configuration) -> Result<Judged, Stopped> {
         let changed = self.baseline.with_stack(stack_within(self.baseline.scenario(), stack));
         let rows = table.rows(&[self.baseline.clone(), changed], &self.seeds, self.size)?;
+
         let impacts = |row: usize| {
             rows[row].iter().map(|reading| Some(Arc::clone(&reading.as_ref().ok()?.impact)))
         };
         let paired = Paired::of_trials(self.occasion, impacts(0).zip(impacts(1)));
+
         let seeds = self.seeds.iter().zip(&rows[0]).filter(|(_, baseline)| baseline.is_ok());
         let seeds = seeds.map(|(seed, _)| *seed).collect();
         Ok(Judged { cases: Cases { seeds, ..self.clone() }, paired, rises: Vec::new() })
     }
 
     /// Compares a stack with the baseline in the `first` cases, and in more of them while some
-    /// figure reaches a threshold without being significant. All looks share the level of the test.
+    /// figure reaches a threshold without being significant (a group sequential test).
     ///
     /// # Errors
     /// [`Stopped`].
@@ -148,16 +150,19 @@ impl Cases {
         while let Some(&last) = looks.last().filter(|last| **last < self.seeds.len()) {
             looks.push((GROWTH * last).min(self.seeds.len()));
         }
+
+        // Each look is another chance of a false positive, so they share the level (Bonferroni).
         let level = LEVEL / looks.len() as f64;
         loop {
-            let some = Cases { seeds: self.seeds[..looks.remove(0)].to_vec(), ..self.clone() };
-            let mut judged = some.compare(table, stack)?;
+            let so_far = Cases { seeds: self.seeds[..looks.remove(0)].to_vec(), ..self.clone() };
+            let mut judged = so_far.compare(table, stack)?;
             for rise in Figure::ALL.map(|figure| judged.paired.worst(figure)) {
                 if rise.severity().is_some() {
                     let is_significant = rise.needs_no_test() || judged.paired.p(&rise) <= level;
                     judged.rises.push((rise, is_significant));
                 }
             }
+
             if looks.is_empty() || judged.rises.iter().all(|(_, is_significant)| *is_significant) {
                 return Ok(judged);
             }

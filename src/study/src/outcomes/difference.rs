@@ -31,7 +31,7 @@ fn draws() -> Rng {
     Rng::new(Seed(1).derive("comparison", 0), 0)
 }
 
-/// A question about paired trials.
+/// A hypothesis test on paired trials, before any correction for other tests.
 pub struct Question {
     kind: Kind,
     /// The least and the greatest of the single pairs and zero.
@@ -43,7 +43,7 @@ enum Kind {
     Tail(Swaps),
 }
 
-/// The answer to one.
+/// The answer to a [`Question`]: an estimate and its p-value.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Difference {
     /// The estimate with its interval; `None` if there is nothing to estimate.
@@ -57,20 +57,21 @@ pub struct Difference {
 impl Question {
     /// By how much are the second values higher, on average?
     pub fn rise(pairs: &[(f64, f64)]) -> Question {
-        let rows = Vec::from_iter(pairs.iter().map(|(first, second)| (second - first, 1.0)));
+        let rows: Vec<_> = pairs.iter().map(|(first, second)| (second - first, 1.0)).collect();
         Question { kind: Kind::Mean(SignFlips::new(&rows, FLIPS, &mut draws())), span: span(&rows) }
     }
 
     /// By what share are the second losses lower than the first?
     pub fn gain(aggregate: Aggregate, pairs: &[(f64, f64)]) -> Question {
         // The loss of a number that is maximized is negative.
-        let rows =
-            Vec::from_iter(pairs.iter().map(|(first, second)| (first - second, first.abs())));
+        let rows: Vec<_> =
+            pairs.iter().map(|(first, second)| (first - second, first.abs())).collect();
         let kind = if aggregate == Aggregate::Mean || pairs.is_empty() {
             Kind::Mean(SignFlips::new(&rows, FLIPS, &mut draws()))
         } else {
             Kind::Tail(Swaps::new(pairs, move |side| aggregate.of(side), SWAPS, draws()))
         };
+
         let [low, high] = span(&rows);
         Question { kind, span: [low, high.min(1.0)] }
     }
@@ -87,11 +88,14 @@ impl Question {
         }
     }
 
+    /// The confidence interval, by inverting the test at a significance level.
     fn interval(&self, level: f64) -> Option<Interval> {
         let Interval { estimate, low, high } = match &self.kind {
             Kind::Mean(test) => test.interval(level),
             Kind::Tail(test) => test.interval(level),
         }?;
+
+        // Too few pairs reject no value. The range of the pairs then replaces an infinite end.
         let low = if low.is_finite() { low } else { self.span[0].min(estimate) };
         let high = if high.is_finite() { high } else { self.span[1].max(estimate) };
         Some(Interval { estimate, low, high })
@@ -107,16 +111,17 @@ fn span(rows: &[(f64, f64)]) -> [f64; 2] {
 }
 
 impl Difference {
-    /// Whether it is unlikely to be chance.
+    /// Whether the corrected p-value is at most [`LEVEL`].
     pub fn is_significant(&self) -> bool {
         self.p_corrected <= LEVEL
     }
 }
 
-/// Answers questions that are asked together. Each interval is as much wider as its test is
-/// stricter.
+/// Answers questions that are asked together, with Holm's correction. Each interval uses the
+/// corrected level of its test, so that the two agree.
 pub fn answer(questions: &[Question]) -> Vec<Difference> {
-    let p_values = Vec::from_iter(questions.iter().map(Question::p));
+    let p_values: Vec<f64> = questions.iter().map(Question::p).collect();
+
     let mut answers = Vec::new();
     for ((question, &p), p_corrected) in questions.iter().zip(&p_values).zip(holm(&p_values)) {
         let level = LEVEL * (p / p_corrected);
@@ -138,11 +143,13 @@ pub fn pairs_for_power(gains: &[f64], counts: &[usize]) -> usize {
     if counts.len() == 1 || gains.iter().sum::<f64>() <= 0.0 {
         return counts[0];
     }
+
+    // The bootstrap estimates the power: the share of resamples that are significant.
     let rng = &mut draws();
     let is_enough = |count: &usize| {
         let is_significant = |_: &usize| {
-            let drawn = Vec::from_iter((0..*count).map(|_| gains[rng.below(gains.len())]));
-            sign_flip(&drawn, POWER_FLIPS, rng) <= LEVEL
+            let resample: Vec<f64> = (0..*count).map(|_| gains[rng.below(gains.len())]).collect();
+            sign_flip(&resample, POWER_FLIPS, rng) <= LEVEL
         };
         (0..RESAMPLES).filter(is_significant).count() as f64 / RESAMPLES as f64 >= POWER_MIN
     };

@@ -100,10 +100,11 @@ impl<'a> Table<'a> {
         runs: &[Inputs],
         size: Size,
     ) -> Result<Vec<Result<Reading, String>>, Stopped> {
-        self.read_mixed(&Vec::from_iter(runs.iter().map(|inputs| (inputs, size))))
+        let sized: Vec<_> = runs.iter().map(|inputs| (inputs, size)).collect();
+        self.read_mixed(&sized)
     }
 
-    /// The same for trials of several sizes.
+    /// Like [`Table::read`], for trials of several sizes.
     pub(super) fn read_mixed(
         &self,
         runs: &[(&Inputs, Size)],
@@ -112,6 +113,7 @@ impl<'a> Table<'a> {
             let began = ThreadTime::now();
             Ok((self.read_one(inputs, size)?, began.elapsed().as_secs_f64()))
         };
+
         let (readings, seconds) = self.runner.try_map(runs, timed)?.into_iter().unzip();
         lock(&self.batches).extend(runs.first().map(|(_, size)| (*size, seconds)));
         Ok(readings)
@@ -128,7 +130,7 @@ impl<'a> Table<'a> {
         size: Size,
     ) -> Result<Vec<Vec<Result<Reading, String>>>, Stopped> {
         let runs = rows.iter().flat_map(|row| seeds.iter().map(|seed| row.with_seed(*seed)));
-        let mut readings = self.read(&Vec::from_iter(runs), size)?.into_iter();
+        let mut readings = self.read(&runs.collect::<Vec<_>>(), size)?.into_iter();
         Ok(rows.iter().map(|_| readings.by_ref().take(seeds.len()).collect()).collect())
     }
 
@@ -147,6 +149,7 @@ impl<'a> Table<'a> {
         Ok(self.rows(rows, seeds, Size::Whole)?.into_iter().map(of_row).collect())
     }
 
+    /// The reading of one trial: from the cache, or else simulated here or on a worker.
     fn read_one(&self, inputs: &Inputs, size: Size) -> Result<Result<Reading, String>, Stopped> {
         let measure = || match self.workers {
             Some(workers) => self.measure_on(workers, inputs, size),
@@ -158,6 +161,8 @@ impl<'a> Table<'a> {
         };
         let id = Reading::id(inputs, size);
         let measured = self.cache.get(&id, measure).ok_or(Stopped)?;
+
+        // A trial that ran early on an idle core counts as progress only now that it is needed.
         if lock(&self.unread).remove(&id) {
             (self.watch)(Step::Ended);
         }

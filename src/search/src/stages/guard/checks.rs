@@ -54,7 +54,8 @@ impl Run<'_> {
         self.plan.space.apply(&self.guard.checked)
     }
 
-    /// Compares the candidate with the baseline in the `first` cases, and in more while that is open.
+    /// Compares the candidate with the baseline in the `first` cases, and in more while the result
+    /// is inconclusive. Rises that the user has accepted are left out.
     fn judge(&mut self, cases: &Cases, first: usize) -> Result<Judged, Stopped> {
         let mut judged = cases.judge(self.trials.table, &self.checked_stack(), first)?;
         self.trials.count_others(2 * judged.paired.cases());
@@ -125,24 +126,27 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Attacks the candidate. Then tests on new seeds its weaknesses, and the faults that have
-    /// rejected earlier ones.
+    /// The stress test: searches for faults under which the candidate is worse than the baseline.
+    /// Then tests these, and the faults that have rejected earlier candidates.
     pub(super) fn check_under_stress(&mut self) -> Result<(), Stopped> {
         let plan = self.plan;
         let candidate = &self.guard.checked;
         let (mut suspects, tried) =
             self.trials.at(plan.sizes.search, |trials| find_weaknesses(trials, candidate))?;
+
         let added = self.guard.rejecting_faults.clone();
         suspects.retain(|faults| !added.contains(faults));
         suspects.shared_sort_by_key(Vec::len);
 
+        // The suspects were picked for looking bad on the attack's seeds, so other seeds test them.
         let seeds = plan.seeds.of_stress_test(STRESS_GROWTH * plan.seeds.stress);
-        let mut listed = Vec::new();
+        let mut findings = Vec::new();
         for faults in suspects.iter().chain(&added) {
             // A further pair would mostly be the same hazard again, which all repairs have to run.
             if faults.len() > 1 && self.guard.wants_another() {
                 continue;
             }
+
             let Some(cases) =
                 self.trials.cases(&faults.into(), seeds.clone(), plan.sizes.survivors)
             else {
@@ -151,13 +155,18 @@ impl Run<'_> {
             let judged = self.judge(&cases, plan.seeds.stress)?;
             let was_added = added.contains(faults);
 
-            let objections = self.guard.objections.len();
+            let earlier_objections = self.guard.objections.len();
             self.object(&judged, Evidence::under(faults), faults[0].site.service());
-            if self.guard.objections.len() > objections && self.guard.wants_another() {
-                self.guard.rejecting_faults.extend((!was_added).then(|| faults.clone()));
+            if self.guard.objections.len() > earlier_objections && self.guard.wants_another() {
+                if !was_added {
+                    self.guard.rejecting_faults.push(faults.clone());
+                }
 
-                // A screening sees only errors and collapses.
-                let mut figures = self.guard.objections[objections..].iter().map(|new| new.figure);
+                // The hazard of a stall at any length is checked by screening, which sees only
+                // errors and collapses.
+                let mut figures = self.guard.objections[earlier_objections..]
+                    .iter()
+                    .map(|objection| objection.figure);
                 if figures.any(|figure| matches!(figure, Figure::Errors | Figure::Collapse))
                     && let Some(stall) = Stall::among(faults)
                 {
@@ -166,23 +175,23 @@ impl Run<'_> {
             }
 
             let clause = plan.faults.clause(faults);
-            listed.push(StressFinding::new(&judged, faults.clone(), clause, was_added));
+            findings.push(StressFinding::new(&judged, faults.clone(), clause, was_added));
         }
 
-        listed.shared_sort_by(|first, second| {
+        findings.shared_sort_by(|first, second| {
             second.is_worse.cmp(&first.is_worse).then(second.rise().total_cmp(&first.rise()))
         });
-        listed.truncate(STRESS_FINDINGS_MAX);
+        findings.truncate(STRESS_FINDINGS_MAX);
 
         // Where the scenario's own faults are assumed, those of the stress test are as likely.
         let is_family = self.trials.criteria().family.is_some();
         let is_warning = |setback: &&Setback| is_family || setback.severity == Severity::Harm;
-        let worst = listed
+        let worst = findings
             .first()
             .filter(|finding| finding.is_worse)
             .and_then(|finding| finding.setback.as_ref());
         self.guard.setbacks.extend(worst.filter(is_warning).cloned());
-        self.guard.stress = Some(StressTest { tried, cases: listed });
+        self.guard.stress = Some(StressTest { tried, cases: findings });
         Ok(())
     }
 }

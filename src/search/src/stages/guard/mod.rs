@@ -22,16 +22,17 @@ use crate::stress::faults::Faults;
 
 /// A rejected winner is offered as a second answer if it removes so much more of the baseline's loss.
 const BOLDER_GAIN_MIN: f64 = 0.1;
-/// After so many rejections, remedies are only dropped. That ends with the baseline.
+/// After this many rejections, remedies are only dropped. So the gate ends, at worst with the
+/// baseline.
 const REPAIRS_MAX: usize = 8;
 
 /// A candidate that has failed at the gate.
 #[derive(Clone, Debug)]
 pub(crate) struct Rejected {
     pub(crate) changes: Changes,
-    /// Those of them that are to blame.
+    /// The changes that are to blame.
     pub(crate) guilty: Changes,
-    /// Why; empty if it has only exceeded a limit.
+    /// The reasons for the rejection; empty if the candidate has only exceeded a limit.
     pub(crate) setbacks: Vec<Setback>,
 }
 
@@ -43,7 +44,7 @@ enum Until {
     LastCheck,
 }
 
-/// What the checks have found.
+/// The state of the gate: the findings on the present candidate, and the earlier rejections.
 #[derive(Debug)]
 pub(crate) struct Guard {
     pub(crate) tolerance: Tolerance,
@@ -106,7 +107,10 @@ impl Run<'_> {
         Ok(is_rejected)
     }
 
+    /// Runs the checks that are due for a candidate, and returns whether it may stay. The baseline
+    /// passes unchecked.
     fn passes_gate(&mut self, candidate: &Changes, until: Until) -> Result<bool, SearchError> {
+        // A leader that has passed during the generations keeps its findings as the winner.
         let is_known = self.guard.checked == *candidate;
         if !is_known {
             self.guard.checked.clone_from(candidate);
@@ -129,6 +133,7 @@ impl Run<'_> {
         Ok(!self.guard.wants_another())
     }
 
+    /// Runs one check on the candidate at the gate.
     pub(super) fn check(&mut self, check: Check) -> Result<(), SearchError> {
         match check {
             Check::SingleCases => Ok(self.check_single_cases()?),
@@ -145,6 +150,7 @@ impl Run<'_> {
             if tolerance.allows(rise, evidence) {
                 continue;
             }
+
             self.guard.objections.push(setback);
             if self.guard.wants_another() {
                 let cases = WorstCases::new(judged, rise, tolerance.size(rise, evidence), target);
@@ -163,7 +169,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Has the search repair the candidate that has just failed.
+    /// Rejects the candidate that has just failed, and lets the search repair it.
     fn reject(&mut self) -> Result<(), SearchError> {
         let changes = std::mem::take(&mut self.guard.checked);
         // The result names the first setback, and that of the last check has the most cases.
@@ -174,6 +180,8 @@ impl Run<'_> {
 
         let may_soften = self.guard.rejected.len() < REPAIRS_MAX;
         let mending = if may_soften { Mending::SoftenOrDrop } else { Mending::OnlyDrop };
+
+        // Repairs race against the population, so they run at the size of the generations.
         let size = self.trials.resize(self.plan.sizes.search);
         let passed = self.guard.passed.as_ref();
         let guilty = self.search.replace(&mut self.trials, &changes, mending, passed)?;
@@ -192,6 +200,7 @@ impl Run<'_> {
         };
         let offers: Vec<Rejected> =
             self.guard.rejected.iter().filter(can_be_picked).cloned().collect();
+
         for offer in offers {
             if self.is_bolder(&offer.changes)? {
                 return Ok(Some(offer));
@@ -226,6 +235,7 @@ impl Run<'_> {
         if !reaches(&on_search_seeds, BOLDER_GAIN_MIN / 2.0) {
             return Ok(false);
         }
+
         let gains: Vec<f64> = gains(&mut self.trials, &seeds.validation)?;
         Ok(reaches(&gains, BOLDER_GAIN_MIN) && p_above(&gains) <= LEVEL)
     }
