@@ -102,7 +102,8 @@ pub(crate) fn write_best_so_far(
     files::replace(&stack_path(folder, SO_FAR), text.as_bytes())
 }
 
-/// Writes the results. The result comes last, so a folder that has it is complete.
+/// Writes the stack files, the verdict's tables and the report. `answer.json` comes last, so a
+/// folder that has it is complete.
 pub(crate) fn write(
     folder: &Path,
     plan: &SearchPlan,
@@ -110,11 +111,14 @@ pub(crate) fn write(
 ) -> Result<(), EvolveError> {
     let overrides =
         overrides_of(result.changes.iter().map(|change| (&change.gene, change.value)).collect());
-    let comment = [result.all_warnings(), result.headlines(), vec![result.conclusion()]].concat();
+
     // A line break in the name of a service must not end the comment.
-    let comment: Vec<String> =
-        comment.iter().map(|line| line.replace(char::is_control, " ")).collect();
-    let comment = comment.join("\n# ");
+    let sentences = [result.all_warnings(), result.headlines(), vec![result.conclusion()]].concat();
+    let lines: Vec<String> =
+        sentences.iter().map(|sentence| sentence.replace(char::is_control, " ")).collect();
+    let comment = lines.join("\n# ");
+
+    // Without a confirmed gain, the recommendation is the baseline, and the winner is kept apart.
     let recommended = if result.is_confirmed() { overrides.as_slice() } else { &[] };
     files::replace(
         &stack_path(folder, RECOMMENDED),
@@ -128,6 +132,7 @@ pub(crate) fn write(
         )?;
     }
     files::remove(&stack_path(folder, SO_FAR))?;
+
     match result.stress.as_ref().and_then(StressTest::worst) {
         Some(finding) => write_scenario(
             &folder.join(WORST_FAULTS),
@@ -137,21 +142,26 @@ pub(crate) fn write(
         )?,
         None => files::remove(&folder.join(WORST_FAULTS))?,
     }
+
     for point in result.front.iter().filter(|point| result.front.len() > 1 || !point.chosen) {
         let changes = plan.space.overrides(&plan.find(&point.changes).0);
         let comment = format!("`hms evolve FOLDER --point {}` confirms this point.", point.point);
         let text = stack_text(plan, &comment, &changes);
         files::replace(&point_path(folder, point.point), text.as_bytes())?;
     }
+
+    // The charts of the report are drawn from these files.
     verdict_tables::write(folder, plan, result)?;
     let recovery = serde_json::to_vec(&result.recovery).expect("texts and numbers are JSON");
     files::replace(&folder.join(RECOVERY_FILE), &recovery)?;
+
     let mut report = markdown(plan, result) + &write_plots(folder, result)?;
     if let Some(study) = &result.study {
         report += &crate::result::sections::sections(study);
         crate::result::sections::write(folder, study)?;
     }
     files::replace(&folder.join(REPORT), report.as_bytes())?;
+
     files::replace(&folder.join(SUMMARY), Summary::of(&plan.name(), result).to_json().as_bytes())?;
     let stored = serde_json::to_vec_pretty(&Stored::new(plan, result, recommended));
     files::replace(
@@ -197,6 +207,7 @@ fn stack_text(plan: &SearchPlan, comment: &str, overrides: &[Assignment]) -> Str
     format!("{}\n", text.trim_end())
 }
 
+/// The text of `report.md`, up to its charts.
 fn markdown(plan: &SearchPlan, result: &SearchResult) -> String {
     let mut text = format!("# {}, from {}\n\n", plain(&result.scenario), plain(&result.baseline));
     for sentence in result.warnings().iter().map(|warning| plain(warning)).chain(result.headlines())
@@ -204,38 +215,55 @@ fn markdown(plan: &SearchPlan, result: &SearchResult) -> String {
         let _ = writeln!(text, "**{sentence}**\n");
     }
     let _ = writeln!(text, "{}", result.conclusion());
-    result.next_steps.iter().for_each(|step| text += &format!("\n{}\n", plain(step)));
+    for step in &result.next_steps {
+        text += &format!("\n{}\n", plain(step));
+    }
+
     if !result.changes.is_empty() {
         text += &changes_section(result);
+
         let prices = result.prices();
         text += if prices.is_empty() { "" } else { "\nTheir price:\n\n" };
-        prices.iter().for_each(|sentence| text += &format!("- {}\n", plain(sentence)));
+        for sentence in &prices {
+            text += &format!("- {}\n", plain(sentence));
+        }
+
         text +=
             "\n## Results on held-out seeds\n\n| | your settings | optimized |\n|---|---:|---:|\n";
         let rows: Vec<Row> = [result.figures(), result.other_conditions()].concat();
-        rows.iter().for_each(|row| text += &format!("| {} |\n", row.join(" | ")));
+        for row in &rows {
+            text += &format!("| {} |\n", row.join(" | "));
+        }
     }
+
     for (heading, sentences) in result.further_advice() {
         let _ = write!(text, "\n{heading}:\n\n");
-        sentences.iter().for_each(|sentence| text += &format!("- {}\n", plain(sentence)));
+        for sentence in &sentences {
+            text += &format!("- {}\n", plain(sentence));
+        }
     }
+
     if let Some(stress) = &result.stress {
         let _ = write!(text, "\n{}\n", stress.sentence());
         text += if stress.cases.is_empty() { "" } else { "\n" };
-        stress
-            .cases
-            .iter()
-            .for_each(|finding| text += &format!("- {}\n", plain(&finding.sentence())));
+        for finding in &stress.cases {
+            text += &format!("- {}\n", plain(&finding.sentence()));
+        }
     }
-    result.notes().iter().for_each(|note| text += &format!("\n{}\n", plain(note)));
+
+    for note in result.notes() {
+        text += &format!("\n{}\n", plain(&note));
+    }
+
     if let [header, rows @ ..] = result.front_table().as_slice() {
         text += "\n## Pareto front on validation seeds\n\n";
         text += &crate::result::sections::table(header.clone(), rows.iter().cloned());
         for point in &result.front {
-            let changes = Vec::from_iter(point.changes.iter().map(|change| plain(&change.text)));
+            let changes: Vec<_> = point.changes.iter().map(|change| plain(&change.text)).collect();
             let _ = write!(text, "\n{}. {}\n", point.point, changes.join("; "));
         }
     }
+
     let _ = write!(
         text,
         "\n## Search and recovery\n\n\
@@ -249,26 +277,28 @@ fn markdown(plan: &SearchPlan, result: &SearchResult) -> String {
     text
 }
 
+/// The report's table of the winner's changes, each with its share of the gain.
 fn changes_section(result: &SearchResult) -> String {
     let (heading, file) = if result.is_confirmed() {
         ("Changes", RECOMMENDED)
     } else {
         ("Changes that were tried", CANDIDATE)
     };
+
     let mut text = format!(
         "\n## {heading}\n\n| change | share of the gain | in your system |\n|---|---:|---|\n"
     );
     for change in &result.changes {
         let native = code(&change.native().unwrap_or_else(|| change.gene.setting.name.to_owned()));
         let share = if result.is_confirmed() { change.share_text() } else { "–".to_owned() };
-        let lines = Vec::from_iter(
-            [&change.sentence()]
-                .into_iter()
-                .chain(&change.evidence)
-                .map(|sentence| plain(sentence)),
-        );
+        let lines: Vec<_> = [&change.sentence()]
+            .into_iter()
+            .chain(&change.evidence)
+            .map(|sentence| plain(sentence))
+            .collect();
         let _ = writeln!(text, "| {} | {share} | {native} |", lines.join("<br>"));
     }
+
     let _ = writeln!(
         text,
         "\nA share is the gain that is lost without that change, scaled so that the shares add up \

@@ -141,11 +141,21 @@ impl NoRecommendation {
 }
 
 impl Stored {
+    /// Collects the verdict, the recommended `changes` and the inputs of a search.
     pub(crate) fn new(plan: &SearchPlan, result: &SearchResult, changes: &[Assignment]) -> Stored {
         let inputs = plan.inputs();
         let files = inputs.files().iter().map(|file| (file.name.clone(), file.content.clone()));
         let mut objectives =
             result.confirmation.outcomes.iter().map(|outcome| outcome.objective.clone());
+
+        // Episodes stratify the held-out seeds, and a scaled search varies their number. An export
+        // cannot derive such seeds from the master seed alone.
+        let keeps_seeds = result.confirmation.family.is_some() || plan.sizes.are_scaled();
+        let held_out = keeps_seeds.then(|| {
+            let seeds = result.confirmation.seeds.iter().map(|seed| seed.0);
+            (seeds.collect(), plan.seeds.held_out_others)
+        });
+
         Stored {
             verdict: Verdict {
                 finding: result.confirmation.finding,
@@ -168,12 +178,7 @@ impl Stored {
             tolerance: result.tolerance,
             under_stress: result.stress_warning(),
             second_answer: result.second_answers().next().map(|point| point.point),
-            held_out: (result.confirmation.family.is_some() || plan.sizes.are_scaled()).then(
-                || {
-                    let seeds = result.confirmation.seeds.iter().map(|seed| seed.0);
-                    (seeds.collect(), plan.seeds.held_out_others)
-                },
-            ),
+            held_out,
         }
     }
 
@@ -241,6 +246,7 @@ impl Recommendation {
         let campaign = stored.take_campaign(&inputs, folder)?;
         let objectives = [vec![stored.objective], stored.other_objectives].concat();
         let Stored { verdict, changes, allows_duplicates, .. } = stored;
+
         if !verdict.finding.is_confirmed() {
             let mut conclusion = verdict.conclusion;
             if let Some(point) = stored.second_answer {
@@ -250,6 +256,8 @@ impl Recommendation {
             }
             return Err(NoRecommendation::NotConfirmed { folder: folder.to_owned(), conclusion });
         }
+
+        // In the stored text, the parameters of the whole stack come before the first override.
         let path = folder.join(RECOMMENDATION_FILE);
         let unreadable = |cause: String| NoRecommendation::Unreadable { path, cause };
         let tables = changes.find("[[override]]").unwrap_or(changes.len());
@@ -258,11 +266,13 @@ impl Recommendation {
             .map_err(|_| unreadable("its changes are not valid overrides".to_owned()))?;
         let settings = stack.overrides.settings();
         let changes = settings.map(|(scope, name, value)| (scope.clone(), name, value)).collect();
+
         let mut criteria = campaign.as_ref().map_or_else(
             || Criteria::new(&inputs, objectives, allows_duplicates),
             Criteria::of_campaign,
         );
         criteria.second_replicas = stored.second_replicas;
+
         Ok(Recommendation {
             criteria,
             campaign,

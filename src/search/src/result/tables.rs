@@ -30,6 +30,7 @@ pub(crate) fn write_search(
     course: &Course,
 ) -> Result<(), ResultsError> {
     history(plan, criteria, &course.candidates).write(folder, HISTORY, &[])?;
+
     let steps = &course.steps;
     let mut frame = Frame::new(steps.len());
     frame.counts("generation", "Number of the generation; 0 is the baseline.", |row| {
@@ -41,21 +42,27 @@ pub(crate) fn write_search(
     });
     let seeds = plan.seeds.members as u64;
     frame.counts("seeds", "Search seeds behind the figures of this row.", |_| Some(seeds));
+
     let help = "Lowest loss in the first objective among feasible candidates.";
     frame.numbers("best", criteria.objectives[0].symbol(), help, |row| Some(steps[row].best[0]));
     for (at, objective) in criteria.objectives.iter().enumerate() {
-        let [base, best] = ["base", "best"].map(|side| format!("{side}_{}", objective.column()));
+        let base = format!("base_{}", objective.column());
+        let best = format!("best_{}", objective.column());
         let unit = objective.symbol();
         let help = "The objective of the baseline on the same seeds.";
         frame.numbers(&base, unit, help, |row| Some(objective.value(steps[row].baseline[at])));
         let help = "The objective of the best candidate that meets all constraints.";
         frame.numbers(&best, unit, help, |row| Some(objective.value(steps[row].best[at])));
+
         for (end, name) in ["low", "high"].into_iter().enumerate() {
             let name = format!("{name}_{}", objective.column());
             frame.numbers(&name, unit, INTERVAL_HELP, |row| Some(steps[row].intervals[at]?[end]));
         }
     }
-    plan.campaign().inspect(|campaign| stated::of_generations(&mut frame, campaign, steps));
+
+    if let Some(campaign) = plan.campaign() {
+        stated::of_generations(&mut frame, campaign, steps);
+    }
     add_mechanisms(&mut frame, plan, steps);
     frame.write(folder, GENERATIONS, &["generation"])
 }
@@ -74,6 +81,7 @@ fn add_mechanisms(frame: &mut Frame, plan: &SearchPlan, steps: &[Step]) {
             );
         }
     }
+
     for island in 0..learned(0).islands.len() {
         let help =
             "The estimated gain of this island's best member, less its prices and violations.";
@@ -85,14 +93,17 @@ fn add_mechanisms(frame: &mut Frame, plan: &SearchPlan, steps: &[Step]) {
         let help = "Exchanges of migrants so far in this phase.";
         frame.counts("migrations", help, |row| Some(learned(row).migrations));
     }
+
     if plan.last_phase() > 0 {
         frame.counts("phase", "Number of the phase, from 0.", |row| Some(steps[row].phase as u64));
     }
 }
 
+/// The table `history.parquet`: a row for each candidate, with its origin, fate, figures and genes.
 fn history(plan: &SearchPlan, criteria: &Criteria, entries: &[Entry]) -> Frame {
     let tried = |row: usize| &entries[row].tried;
     let is_dismissed = |row: usize| entries[row].seeds < plan.seeds.members as u64;
+
     let mut frame = Frame::new(entries.len());
     frame.counts("id", "Number of the candidate; 0 is the baseline.", |row| Some(row as u64));
     let generation = |row| Some(tried(row).generation as u64);
@@ -101,23 +112,34 @@ fn history(plan: &SearchPlan, criteria: &Criteria, entries: &[Entry]) -> Frame {
     frame.counts("parent_2", "Its second parent in a crossover.", |row| tried(row).parents[1]);
     let operator = |row| Some(tried(row).operator.as_str().to_owned());
     frame.texts("operator", "The operator that created it.", operator);
+
     frame.counts("replicates", "Search seeds on which it ran.", |row| Some(entries[row].seeds));
     frame.switches("dismissed", "Stopped before it had run on all search seeds.", is_dismissed);
     add_fates(&mut frame, criteria, entries);
-    let rows = entries.iter().map(|entry| (&entry.tried.changes, entry.figures.clone()));
-    add_candidates(&mut frame, plan, criteria, &Vec::from_iter(rows));
-    plan.campaign().inspect(|campaign| stated::of_history(&mut frame, campaign, entries));
-    // A large system has thousands of genes, of which few ever help.
+
+    let rows: Vec<_> =
+        entries.iter().map(|entry| (&entry.tried.changes, entry.figures.clone())).collect();
+    add_candidates(&mut frame, plan, criteria, &rows);
+    if let Some(campaign) = plan.campaign() {
+        stated::of_history(&mut frame, campaign, entries);
+    }
+
+    // A large system has thousands of genes, of which few ever help. So a gene gets a column only
+    // if a candidate that changes it was not stopped early.
     let complete = (0..entries.len()).filter(|row| !is_dismissed(*row));
-    for at in BTreeSet::from_iter(complete.flat_map(|row| tried(row).changes.keys())) {
-        let gene = &plan.space.genes[*at];
-        let value = |row| tried(row).changes.get(at).map(|at| gene.values[*at]).or(gene.baseline);
+    let changed_genes: BTreeSet<&usize> =
+        complete.flat_map(|row| tried(row).changes.keys()).collect();
+    for position in changed_genes {
+        let gene = &plan.space.genes[*position];
+        let value = |row| {
+            tried(row).changes.get(position).map(|value| gene.values[*value]).or(gene.baseline)
+        };
         frame.parameter(&gene.name(), gene.setting.label, gene.values[0], value);
     }
     frame
 }
 
-/// Adds what has become of the candidates, and their figures on the seeds that members share.
+/// Adds the fates of the candidates, and their figures on the seeds that members share.
 fn add_fates(frame: &mut Frame, criteria: &Criteria, entries: &[Entry]) {
     let help = "What has become of it: `leads`, `kept`, `replaced`, `harmful`, `over_limit`, \
                 `stopped` or `too_little`.";
@@ -145,6 +167,7 @@ pub(crate) fn write_finalists(
 ) -> Result<(), ResultsError> {
     let plan = trials.plan;
     let seeds = &plan.seeds.validation[..];
+
     let mut frame = Frame::new(finalists.len());
     let help = "The name under which it was chosen; null if it was not.";
     frame.texts("chosen", help, |row| names[row].clone());
@@ -152,17 +175,21 @@ pub(crate) fn write_finalists(
         "It meets all constraints in all conditions; in a campaign, it is also on the front.";
     let is_point = |row| row == 0 || plan.objectives().len() > 1 || plan.campaign().is_none();
     frame.switches("front", help, |row| finalists[row].is_feasible() && is_point(row));
-    let all = || finalists.iter().map(|finalist| &finalist.changes);
-    let rows =
-        all().map(|changes| (changes, trials.mean(changes, (Condition::Scenario, seeds)).ok()));
-    add_candidates(&mut frame, plan, trials.criteria(), &Vec::from_iter(rows));
+
+    let candidates = || finalists.iter().map(|finalist| &finalist.changes);
+    let rows: Vec<_> = candidates()
+        .map(|changes| (changes, trials.mean(changes, (Condition::Scenario, seeds)).ok()))
+        .collect();
+    add_candidates(&mut frame, plan, trials.criteria(), &rows);
     frame.counts("point", "Its number on the Pareto front, for `--point`.", |row| {
         let is_own = |point: &&Point| plan.find(&point.changes).0 == finalists[row].changes;
         Some(front.iter().find(is_own)?.point as u64)
     });
+
     if let Some(campaign) = plan.campaign() {
-        let rows = all().map(|changes| (changes, trials.evaluation(changes, seeds)));
-        stated::of_finalists(&mut frame, campaign, &Vec::from_iter(rows), seeds.len());
+        let rows: Vec<_> =
+            candidates().map(|changes| (changes, trials.evaluation(changes, seeds))).collect();
+        stated::of_finalists(&mut frame, campaign, &rows, seeds.len());
     }
     frame.write(folder, FRONT, &[])
 }
@@ -175,14 +202,18 @@ fn add_candidates(
     rows: &[(&Changes, Option<Figures>)],
 ) {
     let figures = |row: usize| rows[row].1.as_ref();
+
     frame.role = Some(Role::Objective);
     for (at, objective) in criteria.objectives.iter().enumerate() {
         let help = objective.0.definition().map_or("Weighted sum of losses.", |known| known.help);
         let value = |row| Some(objective.value(figures(row)?.loss(at)));
         frame.numbers(objective.column(), objective.symbol(), help, value);
     }
-    // Readers find the objectives of a campaign by their role.
-    frame.role.take_if(|_| plan.campaign().is_some());
+
+    // Readers find the objectives of a campaign by their role, so its other figures get none.
+    if plan.campaign().is_some() {
+        frame.role = None;
+    }
     let mut add = |kind: ObjectiveKind, figure: fn(&Figures) -> f64| {
         let known = kind.definition();
         frame.numbers(known.name, known.unit.symbol(), known.help, |row| figures(row).map(figure));
@@ -198,11 +229,13 @@ fn add_candidates(
     if (0..rows.len()).filter_map(figures).any(|figures| figures.healing.is_some()) {
         add(ObjectiveKind::OverheadCpu, |figures| figures.healing.unwrap_or_default().overhead);
     }
+
     frame.role = None;
     frame.counts("changes", "Number of its changes.", |row| Some(rows[row].0.len() as u64));
     frame.texts("text", "Its changes in words, one on each line.", |row| {
         let changes = stored_changes(plan, rows[row].0).into_iter();
-        Some(Vec::from_iter(changes.map(|change| change.text)).join("\n"))
+        let lines: Vec<String> = changes.map(|change| change.text).collect();
+        Some(lines.join("\n"))
     });
     let overrides = |row: usize| Some(assignments::render(&plan.space.overrides(rows[row].0)));
     frame.texts("overrides", "Its changes, as a stack file has them.", overrides);

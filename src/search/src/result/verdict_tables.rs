@@ -82,7 +82,7 @@ impl Row {
     }
 }
 
-/// Writes all three.
+/// Writes `verdict.parquet`, `curves.parquet` and `faults.parquet`.
 pub(super) fn write(
     folder: &Path,
     plan: &SearchPlan,
@@ -97,6 +97,7 @@ fn objectives(result: &SearchResult) -> impl Iterator<Item = &Objective> {
     result.confirmation.outcomes.iter().map(|outcome| &outcome.objective)
 }
 
+/// The rows of `verdict.parquet` that come from the held-out seeds.
 fn held_out_rows(result: &SearchResult) -> Vec<Row> {
     let mut rows = Vec::new();
     let has_winner = !result.changes.is_empty();
@@ -105,22 +106,28 @@ fn held_out_rows(result: &SearchResult) -> Vec<Row> {
         rows.push(Row::new(BASELINE, HELD_OUT, seeds, &outcome.objective, outcome.baseline));
         rows.extend(has_winner.then(|| Row::of_outcome(OPTIMIZED, seeds, outcome)));
     }
+
     for comparison in &result.confirmation.comparisons {
         let condition = comparison.condition;
         let sides = [(BASELINE, &comparison.baseline), (OPTIMIZED, &comparison.optimized)];
         for (column, read) in FIGURES {
             let figure = Objective::named(column).expect("the objective is defined");
+
+            // The objectives in the scenario have their rows already, with their intervals.
             if condition == Condition::Scenario
                 && objectives(result).any(|objective| objective.column() == column)
             {
                 continue;
             }
+
             for (stack, figures) in sides.into_iter().take(1 + usize::from(has_winner)) {
                 let row = |value| Row::new(stack, HELD_OUT, comparison.seeds, &figure, value);
                 rows.extend(read(figures).map(|value| Row { condition, ..row(value) }));
             }
         }
     }
+
+    // Of the other points, only the second answer with more replicas has a verdict of its own.
     for point in &result.front {
         let name = format!("point {}", point.point);
         let offer = point.second_replicas.iter();

@@ -25,38 +25,47 @@ use crate::rating::scoring::Scoring;
 use crate::rating::trials::BASELINE;
 
 impl Run<'_> {
+    /// Builds the [`SearchResult`] from the verdict, with the measurements that explain the winner.
     pub(super) fn explain(&mut self) -> Result<(), SearchError> {
         let plan = self.plan;
         let mut confirmation = self.confirmation.take().expect("the verdict comes first");
         let held_out = confirmation.seeds.clone();
         let is_confirmed = confirmation.finding.is_confirmed();
+
         let advised = if is_confirmed {
             &plan.inputs().with_stack(plan.space.apply(self.winner()))
         } else {
             plan.inputs()
         };
-        let mut next_steps = Vec::from_iter(hms_study::remedies::advice_on_probes(advised));
+        let mut next_steps: Vec<_> =
+            hms_study::remedies::advice_on_probes(advised).into_iter().collect();
         if !is_confirmed && self.with_replicas.is_none() {
             next_steps.extend(plan.next_steps());
         }
+
         let described = self.describe_winner(&held_out)?;
         let recommended = if is_confirmed { &described[..] } else { &[] };
         let on_search_seeds = self.trials.at(plan.sizes.search, |trials| {
             curves::measure(trials, &self.search.scoring, &self.finalists[0].changes, recommended)
         })?;
-        let changes = Vec::from_iter(described.into_iter().map(|(_, change)| change));
+        let changes: Vec<Change> = described.into_iter().map(|(_, change)| change).collect();
         self.explain_family(&mut confirmation)?;
+
         let second_answer = self.second_answer()?;
         let front = self.points(second_answer.as_ref());
-        let folder = self.surroundings.folder;
+
+        // The winner differs from the chosen point only if the user has left changes out.
         let winner = &self.winner().clone();
         let mut left_out = self.front[0].clone();
         left_out.retain(|gene, _| !winner.contains_key(gene));
+
+        let folder = self.surroundings.folder;
         let scenario = plan.inputs().scenario();
         let is_automatic = plan.objectives().is_empty() && !scenario.slos.is_empty();
         let is_clean_without_faults = confirmation.comparisons.iter().any(|comparison| {
             comparison.condition == Condition::NoFaults && comparison.baseline.error_rate == 0.0
         });
+
         self.effort.trials = self.effort.trials.max(self.trials.count());
         self.result = Some(SearchResult {
             scenario: if plan.scenarios().len() > 1 { plan.name() } else { scenario.name.clone() },
@@ -101,6 +110,7 @@ impl Run<'_> {
         let batch = (Condition::Scenario, &self.plan.seeds.validation[..]);
         let [before, after] =
             [BASELINE, self.winner()].map(|row| self.trials.mean(row, batch).unwrap_or_default());
+
         let gains = |objective| f64::from(scoring.only(objective).gain(&before, &after) > 0.0);
         Scoring { weights: (0..scoring.weights.len()).map(gains).collect(), ..scoring.clone() }
     }
@@ -119,6 +129,7 @@ impl Run<'_> {
         let scoring = self.scoring_of_gains();
         let winner = &self.finalists[0].changes;
         let shares = choice::shares(&mut self.trials, &scoring, winner, &gainful)?;
+
         let mut changes = Vec::new();
         for ((&at, &value), share) in winner.iter().zip(shares) {
             let evidence =
@@ -126,6 +137,7 @@ impl Run<'_> {
             let gene = space.genes[at].clone();
             changes.push((at, Change { value: gene.values[value], gene, share, evidence }));
         }
+
         changes.shared_sort_by(|(_, first), (_, second)| second.share.total_cmp(&first.share));
         Ok(changes)
     }
@@ -157,20 +169,23 @@ impl Run<'_> {
 
     /// For each rejected candidate, the guilty changes that the winner does not have.
     fn dropped(&self) -> Vec<Dropped> {
-        let mut all = Vec::new();
+        let mut dropped = Vec::new();
         for rejected in &self.guard.rejected {
             let mut lost = rejected.guilty.clone();
             lost.retain(|gene, value| self.winner().get(gene) != Some(value));
-            let changes = Vec::from_iter(
-                stored_changes(self.plan, &lost).into_iter().map(|change| change.text),
-            );
-            if let Some(setback) = rejected.setbacks.first().filter(|_| !changes.is_empty()) {
-                all.push(Dropped { changes, setback: setback.clone() });
+
+            let changes: Vec<String> =
+                stored_changes(self.plan, &lost).into_iter().map(|change| change.text).collect();
+            if let Some(setback) = rejected.setbacks.first()
+                && !changes.is_empty()
+            {
+                dropped.push(Dropped { changes, setback: setback.clone() });
             }
         }
-        all
+        dropped
     }
 
+    /// A candidate's objectives on the validation seeds; `None` if a trial has failed.
     fn values(&self, changes: &Changes) -> Option<Vec<f64>> {
         let figures =
             self.trials.mean(changes, (Condition::Scenario, &self.plan.seeds.validation)).ok()?;
@@ -179,15 +194,17 @@ impl Run<'_> {
 
     /// The front and the second answers, in the order of the first objective.
     fn points(&self, second: Option<&Rejected>) -> Vec<Point> {
-        let mut points = Vec::new();
-        let mut all = Vec::from_iter(self.front.iter().chain(second.map(|second| &second.changes)));
+        let mut candidates: Vec<&Changes> =
+            self.front.iter().chain(second.map(|second| &second.changes)).collect();
         let with_replicas = self.with_replicas.as_ref();
-        all.extend(
+        candidates.extend(
             with_replicas
                 .map(|(changes, _)| changes)
                 .filter(|offered| !self.front.contains(offered)),
         );
-        for changes in all {
+
+        let mut points = Vec::new();
+        for changes in candidates {
             let Some(values) = self.values(changes).filter(|_| !changes.is_empty()) else {
                 continue;
             };
@@ -206,6 +223,8 @@ impl Run<'_> {
                     .map(|(_, offer)| offer.clone()),
             });
         }
+
+        // Users pick a point by its number, which counts from 1 in this order.
         points.shared_sort_by(|first, second| {
             first.values.partial_cmp(&second.values).expect("none is NaN")
         });
