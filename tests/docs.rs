@@ -14,7 +14,14 @@ fn root() -> &'static Path {
 fn pages() -> Vec<(PathBuf, String)> {
     let mut paths =
         ["README.md", "CONTRIBUTING.md", "CHANGELOG.md"].map(|name| root().join(name)).to_vec();
-    let folders = ["gui", "datasets", "notebooks", "experiments", "experiments/proof"];
+    let folders = [
+        "gui",
+        "datasets",
+        "notebooks",
+        "experiments",
+        "experiments/testbeds",
+        "experiments/testbeds/proof",
+    ];
     paths.extend(folders.map(|folder| root().join(folder).join("README.md")));
     paths.extend(fs::read_dir(root().join("docs")).unwrap().map(|entry| entry.unwrap().path()));
     paths.retain(|path| path.extension().is_some_and(|ending| ending == "md"));

@@ -39,7 +39,7 @@ fn assert_as_stored(method: &str, problems: &[&str]) {
     for row in rows {
         let problem = row["problem"].as_str().unwrap();
         let start = format!("{problem},{method},1001,");
-        let mut stored = include_str!("../../experiments/benchmark/runs.csv").lines();
+        let mut stored = include_str!("../../experiments/testbeds/benchmark/runs.csv").lines();
         let line = stored.find(|line| line.starts_with(&start)).unwrap();
         let loss: f64 = line.split(',').nth(4).unwrap().parse().unwrap();
         let own = row["loss"].as_f64().unwrap();

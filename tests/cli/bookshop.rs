@@ -1,4 +1,4 @@
-//! `hms import` of the traces that OpenTelemetry's SDK writes in `experiments/proof/bookshop`.
+//! `hms import` of the traces that OpenTelemetry's SDK writes in `experiments/testbeds/proof/bookshop`.
 
 use std::process::Command;
 use std::{env, fs};
@@ -11,7 +11,7 @@ use super::{Bench, Ended, repository};
 fn import_bookshop(bench: &Bench) {
     let python = env::var_os("HMS_PYTHON").unwrap_or_else(|| "python3".into());
     let mut app = Command::new(python);
-    app.arg("-B").arg(repository().join("experiments/proof/app.py"));
+    app.arg("-B").arg(repository().join("experiments/testbeds/proof/app.py"));
     app.args(["--short", "--hms", env!("CARGO_BIN_EXE_hms"), "--out"]).arg(bench.path("app"));
     if let Some(venv) = env::var_os("HMS_BOOKSHOP_VENV") {
         app.arg("--venv").arg(venv);

@@ -21,7 +21,7 @@ spec:
 
 fn script(name: &str, arguments: &[PathBuf]) -> Ended {
     let mut python = Command::new(env::var_os("HMS_PYTHON").unwrap_or_else(|| "python3".into()));
-    python.current_dir(repository().join("experiments/controllers"));
+    python.current_dir(repository().join("experiments/testbeds/controllers"));
     python.args(["-B", name, "--hms", env!("CARGO_BIN_EXE_hms")]).args(arguments);
     Ended::from(python.output().expect("HMS_PYTHON or python3 starts"))
 }

@@ -251,12 +251,12 @@ fn a_folder_without_confirmed_changes_says_what_it_holds() {
     export("evolved").fails(2, &["campaign"]);
 }
 
-/// Runs the short form of `experiments/proof`, which fails if a program is missing.
+/// Runs the short form of `experiments/testbeds/proof`, which fails if a program is missing.
 fn assert_patch_helps_and_repeats_no_write(proxy: &str) {
     let bench = Bench::new();
     let python = std::env::var_os("HMS_PYTHON").unwrap_or_else(|| "python3".into());
     let mut proof = Command::new(python);
-    proof.arg("-B").arg(repository().join("experiments/proof/proof.py"));
+    proof.arg("-B").arg(repository().join("experiments/testbeds/proof/proof.py"));
     proof.args(["--short", "--proxy", proxy, "--hms", env!("CARGO_BIN_EXE_hms"), "--out"]);
     let output = proof.arg(bench.path("proof")).output().expect("HMS_PYTHON or python3 starts");
     let ended = Ended::from(output);

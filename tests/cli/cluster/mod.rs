@@ -1,6 +1,6 @@
 //! The objects of a cluster against the manifests that made them.
 //!
-//! `dump.yaml` is what Kubernetes 1.34 printed for `applied.yaml`: see `experiments/controllers/dump.py`.
+//! `dump.yaml` is what Kubernetes 1.34 printed for `applied.yaml`: see `experiments/testbeds/controllers/dump.py`.
 
 use serde_json::Value;
 

@@ -1,6 +1,6 @@
 //! The simulator makes the decisions that real processes made.
 //!
-//! `experiments/generated/live.py` has drawn the scenarios and recorded their live runs. Record them
+//! `experiments/testbeds/generated/live.py` has drawn the scenarios and recorded their live runs. Record them
 //! again when the stack is meant to decide differently.
 
 use std::collections::BTreeSet;
@@ -11,7 +11,7 @@ use serde::Deserialize;
 
 use super::real_systems::{run, stack};
 
-const RECORD: &str = include_str!("../../../experiments/generated/live.jsonl");
+const RECORD: &str = include_str!("../../../experiments/testbeds/generated/live.jsonl");
 
 /// The faults whose difference `docs/validation.md` explains, by scenario and position.
 const EXPLAINED: &[(u64, usize)] =

@@ -16,7 +16,7 @@ use super::proposal::Group;
 use super::result::{Cell, Finding, Kind, Remark};
 
 // These budgets are chosen by hand. After a change, check the verdicts with
-// `experiments/tuning/review.py`, and the time with `experiments/generated/review_cost.py`.
+// `experiments/testbeds/tuning/review.py`, and the time with `experiments/testbeds/generated/review_cost.py`.
 
 /// To see what one change contributes, the model runs without it on at least this many cases.
 const CASES_BLAME: usize = 3;

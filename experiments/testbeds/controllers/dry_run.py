@@ -13,7 +13,7 @@ from case import Case, named
 from control_plane import Api, Object
 from model import Hms
 
-PATCHES = Path(__file__).resolve().parents[2] / "tests/cli/patches.toml"
+PATCHES = Path(__file__).resolve().parents[3] / "tests/cli/patches.toml"
 SCENARIO = """version = 1
 stack = "istio"
 run = { duration = "6s", warmup = "1s" }

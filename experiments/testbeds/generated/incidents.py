@@ -34,7 +34,7 @@ def print_row(label: str, incidents: pl.DataFrame) -> None:
 def run(hms: str, folder: Path, seeds: int) -> pl.DataFrame:
     """The incidents of the scenario."""
     folder.parent.mkdir(parents=True, exist_ok=True)
-    scenario = Path(__file__).resolve().parent.parent / "scenarios" / "lan-3-zones-swarm.toml"
+    scenario = Path(__file__).resolve().parents[2] / "scenarios" / "lan-3-zones-swarm.toml"
     lines = ["version = 1", f"scenario = {json.dumps(str(scenario))}", 'stack = "full"']
     lines += ["seed = 12001", f"replicates = {seeds}"]
     campaign = folder.with_suffix(".toml")

@@ -1,6 +1,6 @@
 """Applies manifests to a real control plane, and prints what `kubectl get` then shows of them.
 
-python experiments/controllers/dump.py tests/cli/cluster/applied.yaml > tests/cli/cluster/dump.yaml
+python experiments/testbeds/controllers/dump.py tests/cli/cluster/applied.yaml > tests/cli/cluster/dump.yaml
 """
 
 import sys
