@@ -371,6 +371,8 @@ impl Trial {
         let harm = recorder.harm.rows();
         let end = Instant::ZERO + scenario.run.duration;
         let measured_from = Instant::ZERO + scenario.run.warmup;
+
+        // The ground truth, which no node knows: what worked when, and what acted on it.
         let timeline = Timeline::new(&places, trace, end);
         let mut recoveries = recovery::collect(trace);
         recovery::note_successes(&mut recoveries, &harm);
@@ -380,6 +382,8 @@ impl Trial {
             .filter_map(|change| Some((change.name.as_str(), change.in_force()?)))
             .chain(releases_in_force(&schedule, &recorder, end))
             .collect();
+
+        // Incidents come first, because checkers ask which fault explains an alarm or a cascade.
         let (incidents, outages) = incidents::join(&incidents::Evidence {
             scenario,
             schedule: &schedule,
@@ -396,6 +400,7 @@ impl Trial {
             scalings: &recorder.scalings,
             persistence: &self.stack.state,
         });
+
         let cascade_evidence = checkers::cascades::Evidence {
             scenario,
             places: &places,
@@ -447,10 +452,12 @@ impl Trial {
             breakers: checkers::breakers::check(trace, end),
             overhead: checkers::overhead::check(scenario, &spent, &recorder),
         };
+
         let slos = slos::read(scenario, &recorder, &outages);
         let objectives =
             objectives::read(scenario, &recorder, &spent, &incidents, &outages, &findings, &slos);
         let reasons = reasons::rows(scenario, &places, &recorder);
+
         Outcome {
             seed: self.seed,
             hash,
