@@ -11,6 +11,7 @@ mod comparison;
 mod cost;
 mod failure;
 mod folders;
+mod help;
 mod host;
 mod input_arguments;
 mod interrupt;

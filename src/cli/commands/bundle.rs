@@ -19,7 +19,7 @@ Examples:
 
 /// Packs a plan, a sweep or a search into one file, to share it.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// The folder or URL of a plan, or the folder of a finished sweep or search; with --unpack, a bundle.
     #[arg(value_name = "SOURCE", value_hint = clap::ValueHint::AnyPath)]

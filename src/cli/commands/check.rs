@@ -45,7 +45,7 @@ The exit code is 7 if it differs, and 5 if the traces have fewer than 100 reques
 
 /// Checks files without running them, or a scenario against traces.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// Scenarios, stack configurations or campaigns.
     #[arg(value_name = "FILE", required = true, value_hint = clap::ValueHint::FilePath)]

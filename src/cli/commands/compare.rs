@@ -53,7 +53,7 @@ const DIFFERENCES_SHOWN: usize = 20;
 
 /// Compares two configurations on the same seeds, with confidence intervals.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// Two folders of results (`latest`: the newest run); or one scenario, a file or a built-in
     /// name, with two --stack.
@@ -66,22 +66,24 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "N", requires = "stack", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     seeds: Option<u32>,
     /// The first random seed; the others follow it.
-    #[arg(long, default_value_t = 1, env = "HMS_SEED")]
+    #[arg(long, hide_short_help = true, default_value_t = 1, env = "HMS_SEED")]
     seed: u64,
-    /// An objective to compare; can be repeated. Default: error rate, client outage, time to detect
-    /// p99, time to recover p95, false alarms, goodput. The time to restore service is shown
-    /// before these, and counts for --no-worse only if it is named (restore_mean).
+    /// An objective to compare; can be repeated.
+    ///
+    /// Default: error rate, client outage, time to detect p99, time to recover p95, false alarms,
+    /// goodput. The time to restore service is shown before these, and counts for --no-worse only
+    /// if it is named (restore_mean).
     #[arg(long, value_name = "NAME", conflicts_with = "all")]
     objective: Vec<String>,
     /// Compares every objective; the correction is then stricter.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     all: bool,
     /// Overrides a value of the scenario, such as `run.duration=10min`, or of both stacks, such as
     /// `stack.health.pause=1s`. Can be repeated.
     #[arg(long = "set", value_name = "PATH=VALUE", requires = "stack", value_parser = assignment)]
     overrides: Vec<(String, String)>,
     /// Parallel runs; default (or 0): one per core. Results do not depend on it.
-    #[arg(long, short, value_name = "N", env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
+    #[arg(long, short, hide_short_help = true, value_name = "N", env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
     jobs: Option<u16>,
     /// Exits with 7 if the second is significantly worse in any objective.
     #[arg(long)]

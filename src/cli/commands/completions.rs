@@ -13,7 +13,7 @@ Examples:
 
 /// Prints completions for a shell.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// The shell.
     #[arg(value_enum)]

@@ -19,7 +19,7 @@ One JSON object per line in, one verdict per line out. Exit codes: 0 all hold, 1
 
 /// Runs test cases from other projects' suites against the components of HMS.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// The lines; default: stdin. Empty lines and lines that begin with # are skipped.
     #[arg(value_name = "FILE", value_hint = clap::ValueHint::FilePath)]

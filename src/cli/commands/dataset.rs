@@ -36,7 +36,7 @@ const SECONDS_PER_DAY: f64 = 86_400.0;
 
 /// Imports failure data sets, fits distributions and generates synthetic data.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
     command: DatasetCommand,

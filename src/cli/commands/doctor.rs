@@ -29,7 +29,7 @@ disagrees).
 
 /// Checks determinism and the models on this machine.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// Prints one JSON object instead of tables.
     #[arg(long)]

@@ -24,7 +24,7 @@ In a clone of the repository, `cargo install --locked --path . --features gui` i
 
 /// Opens the desktop app.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// Scenarios, stacks and results folders to open (`latest`: the newest run), traces and settings
     /// to import, and options of the app.

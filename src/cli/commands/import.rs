@@ -44,7 +44,7 @@ const WITHOUT_TRACES: &str = "Without traces, the model can judge health checks,
 
 /// Builds a scenario from your traces, manifests and proxy settings.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// Files and folders with traces, metrics or settings; `-`: standard input.
     #[arg(value_name = "FILES", required = true, value_hint = clap::ValueHint::AnyPath)]
@@ -56,19 +56,19 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "NAME")]
     namespace: Vec<String>,
     /// The traced service that a backend of a proxy is, where neither name nor ports show it
-    #[arg(long, value_name = "BACKEND=SERVICE")]
+    #[arg(long, hide_short_help = true, value_name = "BACKEND=SERVICE")]
     backend: Vec<String>,
     #[arg(long, value_name = "SHARE", default_value_t = 1.0, help = model_check::SAMPLING_HELP)]
     sampling: f64,
     /// States a closed load: this many users, each of whom waits for a response before the next
     /// request. By default, requests arrive however slow the system is.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
+    #[arg(long, hide_short_help = true, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     clients: Option<u32>,
     /// How long users wait for a response; default: 10s, or three times the slowest traced request.
-    #[arg(long, value_name = "TIME", value_parser = hms_scenario::parse_time)]
+    #[arg(long, hide_short_help = true, value_name = "TIME", value_parser = hms_scenario::parse_time)]
     patience: Option<Duration>,
     /// Leaves out the episodes of faults.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     no_faults: bool,
     /// Prints every note and every choice, and the model check of every service.
     #[arg(long, conflicts_with = "json")]

@@ -39,7 +39,7 @@ const SUMMARY_WIDTH: usize = 120;
 
 /// Writes a commented scenario, stack or campaign to start from.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// A built-in scenario, stack or campaign; default: quickstart.
     #[arg(value_name = "TEMPLATE")]

@@ -20,7 +20,7 @@ Exit codes: 5 batches are missing, 6 a batch has two different results, 100 some
 
 /// Joins the results of a plan into the tables of a sweep.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// The folder or URL of a plan.
     #[arg(value_name = "PLAN", value_hint = clap::ValueHint::DirPath)]

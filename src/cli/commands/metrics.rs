@@ -39,7 +39,7 @@ csv, jsonl and parquet have a row for each point: metric, its labels, seconds, v
 
 /// Queries the metrics of a run with PromQL, or exports them.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// A folder of results of a run; `latest`: the newest run.
     #[arg(value_name = "DIR", value_hint = clap::ValueHint::DirPath)]

@@ -25,7 +25,7 @@ The plan holds every input, so later changes of the files do not affect it. --js
 
 /// Freezes a campaign into a plan that many machines can run.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// A campaign file, the name of a built-in sweep campaign, or a plan of another version.
     #[arg(value_name = "CAMPAIGN", value_hint = clap::ValueHint::FilePath)]

@@ -14,7 +14,7 @@ use crate::{folders, output};
 
 const EXAMPLES: &str = "\
 Examples:
-  hms plot latest                                       SVG files in the folder `plots` of the newest run
+  hms plot latest                                       SVG files in `plots` of the newest run
   hms plot latest --kind timeline --out timeline.png    one picture, in the format of its name
   hms plot results/quickstart-1 --format png --theme dark --out pictures
   hms plot results/quickstart-timeouts                  of a sweep: its objectives over its axes
@@ -25,7 +25,7 @@ The same results give the same bytes on every machine, unless a PNG needs one of
 
 /// Plots incidents, goodput and latency as SVG or PNG.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// A folder of results of a run, a sweep or a search; `latest`: the newest run.
     #[arg(value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
@@ -44,13 +44,13 @@ pub(crate) struct Arguments {
     #[arg(long, value_enum, default_value_t = Theme::Light)]
     theme: Theme,
     /// Of a sweep: the axis of its campaign, `case`, or the figure that goes across.
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, hide_short_help = true, value_name = "NAME")]
     x: Option<String>,
     /// Of a sweep: the figure that goes up, or a second axis for a heat map.
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, hide_short_help = true, value_name = "NAME")]
     y: Option<String>,
     /// Of a sweep: makes an axis logarithmic; can be repeated.
-    #[arg(long, value_enum, value_name = "AXIS", value_delimiter = ',')]
+    #[arg(long, hide_short_help = true, value_enum, value_name = "AXIS", value_delimiter = ',')]
     log: Vec<AxisName>,
 }
 

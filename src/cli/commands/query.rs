@@ -23,7 +23,7 @@ high), min and max. A plan can be queried while it runs.";
 
 /// Filters, groups and averages a table of results.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// A plan, a folder of results, or a Parquet file; `latest`: the newest run.
     #[arg(value_name = "RESULTS", value_hint = clap::ValueHint::AnyPath)]

@@ -27,7 +27,7 @@ For a run of another version, it then prints the command that installs that vers
 
 /// Repeats a stored run and checks that every event is the same.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// A folder of results; `latest`: the newest run.
     #[arg(value_name = "DIR", value_hint = clap::ValueHint::DirPath)]

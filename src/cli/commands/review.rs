@@ -37,7 +37,7 @@ files are of another system; 1 a trial failed; 130 interrupted.
 
 /// Maps which faults hurt users, and judges a change of your settings.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     #[command(flatten)]
     inputs: InputArguments,
@@ -48,7 +48,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "ID", requires = "with")]
     accept: Vec<String>,
     /// Parallel trials; default (or 0): one per core. Results do not depend on it.
-    #[arg(long, short, value_name = "N", env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
+    #[arg(long, short, hide_short_help = true, value_name = "N", env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
     jobs: Option<u16>,
     /// Prints Markdown.
     #[arg(long, conflicts_with = "json")]

@@ -46,7 +46,7 @@ The time to restore service (`restored in`) runs from the start of a fault until
 
 /// Simulates a scenario and shows what failed and what recovered.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     #[command(flatten)]
     inputs: InputArguments,
@@ -54,13 +54,13 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "PATH", num_args = 1.., value_hint = clap::ValueHint::AnyPath)]
     with: Vec<PathBuf>,
     /// Runs trial N (from 0) of a plan, which is given in place of SCENARIO.
-    #[arg(long, value_name = "N", conflicts_with_all = ["stack", "seed", "overrides", "with"])]
+    #[arg(long, hide_short_help = true, value_name = "N", conflicts_with_all = ["stack", "seed", "overrides", "with"])]
     trial: Option<usize>,
     /// Folder for the results; default: a new one in results/.
     #[arg(long, value_name = "DIR", value_parser = folders::not_latest(), value_hint = clap::ValueHint::DirPath)]
     out: Option<PathBuf>,
     /// How much of the trace is stored.
-    #[arg(long, value_name = "DETAIL", value_enum, default_value_t = TraceDetail::Changes)]
+    #[arg(long, hide_short_help = true, value_name = "DETAIL", value_enum, default_value_t = TraceDetail::Changes)]
     trace: TraceDetail,
     /// Adds built-in targets, charts, time per request and all figures to the summary.
     #[arg(long, conflicts_with = "json")]
@@ -72,7 +72,7 @@ pub(crate) struct Arguments {
     quiet: bool,
     /// Replaces the results of another run in the folder of --out; without --out, in
     /// results/NAME-SEED.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     force: bool,
 }
 

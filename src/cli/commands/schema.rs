@@ -25,7 +25,7 @@ Examples:
 
 /// Prints the schema of a kind of file.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// Which schema.
     #[arg(value_enum, default_value_t = Subject::Scenario)]

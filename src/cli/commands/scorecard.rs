@@ -56,7 +56,7 @@ verdict: `reached` (met), `missed`, `not shown` (inconclusive), or null if no ru
 
 /// Checks SLOs, time to detect and time to recover against targets over many seeds.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// Scenario files or built-in names; their runs are pooled. Default: the reference suite.
     #[arg(value_name = "SCENARIO", value_hint = clap::ValueHint::FilePath)]
@@ -69,14 +69,14 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=SEEDS_MAX))]
     seeds: Option<u64>,
     /// The first random seed; the others follow it.
-    #[arg(long, default_value_t = 1)]
+    #[arg(long, hide_short_help = true, default_value_t = 1)]
     seed: u64,
     #[arg(long = "set", value_name = "PATH=VALUE", value_parser = assignment, help = SET_HELP)]
     overrides: Vec<(String, String)>,
     #[command(flatten)]
     time: TimeArguments,
     /// Parallel runs; default (or 0): one per core. Results do not depend on it.
-    #[arg(long, short, value_name = "N", default_value_t = 0, env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
+    #[arg(long, short, hide_short_help = true, value_name = "N", default_value_t = 0, env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
     jobs: u16,
     /// Prints one JSON object instead of the table.
     #[arg(long)]

@@ -24,7 +24,7 @@ Exit codes: 0 complete, 5 batches are missing, 6 a batch has two different resul
 
 /// Shows how much of a plan has been run.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// The folder or URL of a plan.
     #[arg(value_name = "PLAN", value_hint = clap::ValueHint::DirPath)]

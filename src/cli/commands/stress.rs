@@ -40,15 +40,16 @@ Exit codes: 0 ok, also with finds; 1 a trial or a file failed; 2 a file or flag 
 
 /// Finds small faults that cause a collapse or break the SLOs.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     #[command(flatten)]
     inputs: InputArguments,
     /// The most faults at once.
     #[arg(long, value_name = "N", default_value_t = Budget::default().faults)]
     faults: usize,
-    /// The greatest factor of a slowdown or a surge. 3 also allows two thirds of errors, and delays
-    /// of 500 ms.
+    /// The greatest factor of a slowdown or a surge.
+    ///
+    /// 3 also allows two thirds of errors, and delays of 500 ms.
     #[arg(long, value_name = "FACTOR", default_value_t = Budget::default().strength)]
     strength: f64,
     /// The longest fault.
@@ -56,14 +57,15 @@ pub(crate) struct Arguments {
     duration: Duration,
     /// Faults to try, not counting the trials that shrink and confirm the finds; default: 100 to
     /// 400, by the number of services.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=10_000))]
+    #[arg(long, hide_short_help = true, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=10_000))]
     trials: Option<u16>,
-    /// Folder for the results, which replace those of an earlier stress test; default: a new one in
-    /// results/.
+    /// Folder for the results; default: a new one in results/.
+    ///
+    /// They replace those of an earlier stress test.
     #[arg(long, value_name = "DIR", value_parser = folders::not_latest(), value_hint = clap::ValueHint::DirPath)]
     out: Option<PathBuf>,
     /// Parallel trials; default (or 0): one per core. Results do not depend on it.
-    #[arg(long, short, value_name = "N", env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
+    #[arg(long, short, hide_short_help = true, value_name = "N", env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
     jobs: Option<u16>,
     /// Prints one JSON object.
     #[arg(long)]

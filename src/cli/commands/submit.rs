@@ -26,7 +26,7 @@ version of hms. Submit again to run what is missing.";
 
 /// Runs a plan on Ray, Slurm, Kubernetes or GNU parallel.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// The folder or URL of a plan.
     #[arg(value_name = "PLAN", value_hint = clap::ValueHint::DirPath)]
@@ -41,7 +41,7 @@ pub(crate) struct Arguments {
     #[arg(long, short, value_name = "N", conflicts_with = "address", value_parser = clap::value_parser!(u16).range(1..=4096))]
     jobs: Option<u16>,
     /// Retries after a worker process has died.
-    #[arg(long, value_name = "N", default_value_t = 3)]
+    #[arg(long, hide_short_help = true, value_name = "N", default_value_t = 3)]
     retries: u16,
     /// Ray: address of the cluster; default: RAY_ADDRESS, or else Ray is started on this machine.
     #[arg(long)]
@@ -51,10 +51,10 @@ pub(crate) struct Arguments {
     image: Option<String>,
     /// Kubernetes: the persistent volume claim in which PLAN is a relative path. It needs the
     /// access mode ReadWriteMany.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     claim: Option<String>,
     /// Kubernetes: a secret with environment variables, such as credentials for S3.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     secret: Option<String>,
 }
 

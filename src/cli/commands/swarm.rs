@@ -26,7 +26,7 @@ Exit codes: 0 no violation, 1 a violation was found, 2 invalid input, 130 interr
 ///
 /// A failing run is shrunk and written to a file, which can be replayed and kept as a test.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// Number of runs. Half of them vary earlier ones that reached new states.
     #[arg(long, default_value_t = 10_000, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]

@@ -29,7 +29,8 @@ const ELECTION_EXAMPLES: &str = "\
 Examples:
   curl http://MEMBER:2379/metrics > m1.txt              for each member of an etcd cluster
   hms advise election m1.txt m2.txt m3.txt
-  hms advise election m1.txt --heartbeat 100ms --election 1s --compare etcd,hashicorp --plot elections.svg
+  hms advise election m1.txt --heartbeat 100ms --election 1s
+  hms advise election m1.txt --compare etcd,hashicorp --plot elections.svg
   hms advise election fsync.txt --round-trip 2ms --covers 30d
   hms advise election etcd-3-members                    a sample with made-up figures
   hms advise election lan-3-zones --voters 3            the hosts and faults of a scenario
@@ -50,7 +51,7 @@ const YOURS: &str = "yours";
 
 /// Recommends etcd's election timeout from its metrics.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
     what: What,
@@ -64,26 +65,26 @@ enum What {
 
 /// Recommends heartbeat and election timeout for an etcd cluster.
 #[derive(Debug, clap::Args)]
-#[command(after_help = ELECTION_EXAMPLES)]
+#[command(after_long_help = ELECTION_EXAMPLES)]
 struct ElectionArguments {
     /// Metrics of the members, as they show them at /metrics; or a scenario, as a file or a
     /// built-in name.
     #[arg(value_name = "FILE", required = true, value_hint = clap::ValueHint::FilePath)]
     files: Vec<PathBuf>,
     /// Earlier metrics of the same members, in the same order: only what happened since counts.
-    #[arg(long, value_name = "FILE", num_args = 1.., value_hint = clap::ValueHint::FilePath)]
+    #[arg(long, hide_short_help = true, value_name = "FILE", num_args = 1.., value_hint = clap::ValueHint::FilePath)]
     before: Vec<PathBuf>,
     /// Number of voters; default: those in the metrics that were not removed, and up to 5 hosts of
     /// a scenario.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=99))]
+    #[arg(long, hide_short_help = true, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=99))]
     voters: Option<u16>,
     /// The period that the metrics cover; default: each member's uptime, or an estimate from its
     /// round trips, of which etcd records four a minute.
-    #[arg(long, value_name = "TIME", value_parser = time)]
+    #[arg(long, hide_short_help = true, value_name = "TIME", value_parser = time)]
     covers: Option<Duration>,
     /// The round trip between the members, for metrics without one or in place of the measured
     /// ones.
-    #[arg(long, value_name = "TIME", value_parser = time)]
+    #[arg(long, hide_short_help = true, value_name = "TIME", value_parser = time)]
     round_trip: Option<Duration>,
     /// Acceptable number of false elections per month.
     #[arg(long, value_name = "N", default_value_t = 1.0, value_parser = positive)]
@@ -96,22 +97,28 @@ struct ElectionArguments {
     election: Option<Duration>,
     /// Defaults to compare with, separated by commas: etcd, raft-rs, openraft, hashicorp,
     /// raft-thesis, dynatune, consul; or all.
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', default_value = "etcd")]
+    #[arg(
+        long,
+        hide_short_help = true,
+        value_name = "NAMES",
+        value_delimiter = ',',
+        default_value = "etcd"
+    )]
     compare: Vec<String>,
     /// Whether PreVote is on: servers ask if they would win before they start an election.
-    #[arg(long, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set)]
+    #[arg(long, hide_short_help = true, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set)]
     pre_vote: bool,
     /// Whether a leader that does not hear from a majority steps down.
-    #[arg(long, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set)]
+    #[arg(long, hide_short_help = true, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set)]
     check_quorum: bool,
     /// The leader lease, during which reads need no quorum; default: none.
-    #[arg(long, value_name = "TIME", value_parser = time)]
+    #[arg(long, hide_short_help = true, value_name = "TIME", value_parser = time)]
     lease: Option<Duration>,
     /// The leader's log writes per second. Only for scenarios: metrics count them.
-    #[arg(long, value_name = "N", default_value_t = 100.0, value_parser = positive)]
+    #[arg(long, hide_short_help = true, value_name = "N", default_value_t = 100.0, value_parser = positive)]
     writes: f64,
     /// Crashes that are simulated for each setting.
-    #[arg(long, value_name = "N", default_value_t = 400, value_parser = clap::value_parser!(u32).range(10..=1_000_000))]
+    #[arg(long, hide_short_help = true, value_name = "N", default_value_t = 400, value_parser = clap::value_parser!(u32).range(10..=1_000_000))]
     runs: u32,
     /// Draws the curve into this file, which ends in .svg or .png.
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]

@@ -27,7 +27,7 @@ const EXAMPLES: &str = "\
 Examples:
   hms bench search                        the default search on the twelve problems of the benchmark
   hms bench search stalls-v1 --algorithm nsga2
-  hms bench optimizers                    quality on known problems, 11 seeds, beside other libraries
+  hms bench optimizers                    known problems, 11 seeds, beside other libraries
   hms bench optimizers --quick            three seeds
   hms bench optimizers --json | jq '.rows[] | select(.reached | not)'
   hms bench engine                        own time, threads, memory
@@ -47,7 +47,7 @@ const WORSE_MAX: f64 = 0.05;
 
 /// Measures the genetic engine.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
     what: What,

@@ -21,7 +21,7 @@ const EXAMPLES: &str = "\
 Examples:
   hms evolve self-healing                             evolves the whole stack for a quick recovery
   hms evolve retry-storm                              from the stack that the scenario names
-  hms evolve my.toml --from istio                     from a built-in system, or from your own stack file
+  hms evolve my.toml --from istio                     from a built-in system, or from a stack file
   hms evolve my.toml --from istio --dry-run           the settings that it may change
   hms evolve my.toml --from full --genes health,supervisor --objective time_to_restore --objective false_alarms
   hms evolve results/NAME-evolved --point 2           confirms another point of that Pareto front
@@ -65,95 +65,106 @@ For a campaign that lists `algorithms`:
 
 /// Finds the setting changes that help most and confirms them on held-out seeds.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// A scenario or an optimization campaign: a file, or a built-in name.
     #[arg(value_name = "SCENARIO", value_hint = clap::ValueHint::FilePath)]
     campaign: PathBuf,
-    /// The baseline, which the search starts from and is compared with: a stack file, a built-in
-    /// name, or the folder of a search; default: the scenario's stack.
+    /// The baseline stack; default: the scenario's.
+    ///
+    /// The search starts from it and is compared with it. It is a stack file, a built-in name, or
+    /// the folder of a search.
     #[arg(long, visible_alias = "stack", value_name = "STACK", value_hint = clap::ValueHint::AnyPath)]
     from: Option<PathBuf>,
-    /// The random seed, from which all seeds of a scenario's search are derived; default: 1.
+    /// The random seed; default: 1.
+    ///
+    /// All seeds of a scenario's search are derived from it.
     #[arg(long)]
     seed: Option<u64>,
-    #[arg(long = "set", value_name = "PATH=VALUE", value_parser = assignment, help = SET_HELP)]
+    #[arg(long = "set", hide_short_help = true, value_name = "PATH=VALUE", value_parser = assignment, help = SET_HELP)]
     overrides: Vec<(String, String)>,
-    /// What to improve: error_rate, time_to_restore, time_to_detect, false_alarms,
-    /// latency_all_p99, replica_seconds, or any other objective of a run. Repeat it for a Pareto
-    /// front. Default: the scenario's `objectives`, or else its SLOs or the error rate.
+    /// What to improve, such as error_rate or time_to_restore.
+    ///
+    /// Others are time_to_detect, false_alarms, latency_all_p99, replica_seconds, and any other
+    /// objective of a run. Repeat it for a Pareto front. Default: the scenario's `objectives`, or
+    /// else its SLOs or the error rate.
     #[arg(long, value_name = "NAME")]
     objective: Vec<String>,
-    /// What may change: components or settings, such as health,supervisor,placement, or all.
-    /// --dry-run lists the default.
+    /// What may change, such as health,supervisor,placement, or all.
+    ///
+    /// Each name is a component or a setting. --dry-run lists the default.
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     genes: Vec<String>,
     /// The algorithm: guided (the default), nsga2, nsga3, spea2, cma-es, random and others.
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, hide_short_help = true, value_name = "NAME")]
     algorithm: Option<String>,
     /// With the folder of a finished search in place of SCENARIO: confirms this point of its
     /// Pareto front, or its second answer, and makes it the result that is run and exported.
-    #[arg(long, value_name = "N", conflicts_with_all = [
+    #[arg(long, hide_short_help = true, value_name = "N", conflicts_with_all = [
         "from", "seed", "overrides", "objective", "genes", "algorithm", "trials", "no_stress",
         "allow_duplicate_writes", "warm_start", "out", "resume", "fresh", "minutes", "analyze",
         "baselines", "dry_run", "pilot", "full_size",
     ])]
     point: Option<usize>,
-    /// Trial budget of a scenario's search, not counting the trials that stress, choose and confirm
-    /// its winner; default: 2000 with episodes, otherwise 800 to 2400, by the number of settings.
+    /// Trial budget of a scenario's search.
+    ///
+    /// The trials that stress, choose and confirm its winner do not count. Default: 2000 with
+    /// episodes, otherwise 800 to 2400, by the number of settings.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     trials: Option<u64>,
     /// Runs every trial at full size and to its end. By default, a system with hundreds of requests a
     /// second is searched on a scaled model, and only the verdict has the full size.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     full_size: bool,
     /// Does not look for other faults under which the changes are worse than the baseline.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     no_stress: bool,
     /// Also recommends changes that execute more writes twice, such as retries of a payment.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     allow_duplicate_writes: bool,
     /// Tries the changes of this earlier search first, such as after the load has changed. The
     /// baseline stays the same; --from makes the earlier result the baseline.
-    #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
+    #[arg(long, hide_short_help = true, value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
     warm_start: Option<PathBuf>,
     /// Runs the trials on a cluster, with the same result. It needs the
     /// Python package.
-    #[arg(long, value_enum)]
+    #[arg(long, hide_short_help = true, value_enum)]
     engine: Option<Engine>,
     /// Address of the Ray cluster; default: RAY_ADDRESS, or else Ray is started on this machine.
-    #[arg(long, requires = "engine")]
+    #[arg(long, hide_short_help = true, requires = "engine")]
     address: Option<String>,
-    /// Folder for the results; default: the one in results/ that holds this search, or a new one.
+    /// Folder for the results.
+    ///
+    /// Default: the one in results/ that holds this search, or a new one.
     #[arg(long, value_name = "DIR", value_parser = folders::not_latest(), value_hint = clap::ValueHint::DirPath)]
     out: Option<PathBuf>,
     /// Continues the search that the folder holds.
-    #[arg(long, conflicts_with = "fresh")]
+    #[arg(long, hide_short_help = true, conflicts_with = "fresh")]
     resume: bool,
     /// Starts again in the folder that holds this search, or in that of --out; trials whose results
     /// are there are not run again.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     fresh: bool,
     #[command(flatten)]
     time: TimeArguments,
     /// After the verdict of a campaign, analyzes its winner and runs the reference methods: random
     /// search, and changing switches one by one. This takes several times as long.
-    #[arg(long, conflicts_with_all = ["minutes", "dry_run", "pilot"])]
+    #[arg(long, hide_short_help = true, conflicts_with_all = ["minutes", "dry_run", "pilot"])]
     analyze: bool,
     /// As --analyze, with Latin hypercube sampling as a third reference method.
-    #[arg(long, conflicts_with = "no_baselines")]
+    #[arg(long, hide_short_help = true, conflicts_with = "no_baselines")]
     baselines: bool,
     /// Runs no reference methods, not even with --analyze.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     no_baselines: bool,
     /// Parallel trials; default (or 0): one per core. Results do not depend on it.
-    #[arg(long, short, value_name = "N", env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
+    #[arg(long, short, hide_short_help = true, value_name = "N", env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
     jobs: Option<u16>,
     /// Shows the search space, and runs nothing.
     #[arg(long, conflicts_with_all = ["out", "resume", "fresh", "baselines", "no_baselines"])]
     dry_run: bool,
     /// Runs a few trials to estimate the campaign's cost and statistical power.
-    #[arg(long, conflicts_with_all = ["dry_run", "out", "resume", "fresh", "baselines", "no_baselines"])]
+    #[arg(long, hide_short_help = true, conflicts_with_all = ["dry_run", "out", "resume", "fresh", "baselines", "no_baselines"])]
     pilot: bool,
     /// Prints one JSON object.
     #[arg(long)]

@@ -42,7 +42,7 @@ Tables of
 
 /// Writes recommended changes in your system's terms, or a table of results.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES, group = clap::ArgGroup::new("what").required(true))]
+#[command(after_long_help = EXAMPLES, group = clap::ArgGroup::new("what").required(true))]
 pub(crate) struct Arguments {
     /// A folder of results of a run, a sweep or a search; `latest`: the newest run.
     #[arg(value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
@@ -54,7 +54,13 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "FILES", num_args = 1.., conflicts_with = "table", value_hint = clap::ValueHint::AnyPath)]
     patch: Vec<PathBuf>,
     /// Patches only the manifests of this namespace. It can be repeated.
-    #[arg(long, value_name = "NAME", requires = "patch", conflicts_with = "table")]
+    #[arg(
+        long,
+        hide_short_help = true,
+        value_name = "NAME",
+        requires = "patch",
+        conflicts_with = "table"
+    )]
     namespace: Vec<String>,
     /// Writes this table.
     #[arg(long, value_name = "TABLE", group = "what", value_parser = PossibleValuesParser::new(FolderKind::all_tables()))]
@@ -66,7 +72,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "FILE", value_parser = folders::not_latest(), value_hint = clap::ValueHint::FilePath)]
     out: Option<PathBuf>,
     /// With --to: replaces the file of --out if it exists.
-    #[arg(long, conflicts_with = "table")]
+    #[arg(long, hide_short_help = true, conflicts_with = "table")]
     force: bool,
     /// With --to: prints one JSON object instead of the text and the messages.
     #[arg(long, conflicts_with = "table")]

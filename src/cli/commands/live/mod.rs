@@ -46,7 +46,7 @@ replace the scenario's values; the rest of the file is unchanged.
 
 /// Runs a scenario as real processes on this machine.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     #[command(flatten)]
     shared: Shared,
@@ -66,7 +66,7 @@ pub(crate) struct Arguments {
 
 /// Measures this machine's latencies in a live run and writes them into a scenario.
 #[derive(Debug, clap::Args)]
-#[command(after_help = CALIBRATE_EXAMPLES)]
+#[command(after_long_help = CALIBRATE_EXAMPLES)]
 pub(crate) struct CalibrateArguments {
     #[command(flatten)]
     shared: Shared,
@@ -83,10 +83,10 @@ struct Shared {
     #[command(flatten)]
     inputs: InputArguments,
     /// Maximum number of processes.
-    #[arg(long, value_name = "N", default_value_t = 64, value_parser = clap::value_parser!(u16).range(1..=1024))]
+    #[arg(long, hide_short_help = true, value_name = "N", default_value_t = 64, value_parser = clap::value_parser!(u16).range(1..=1024))]
     processes: u16,
     /// Maximum memory of all processes and their files, in MiB.
-    #[arg(long, value_name = "MIB", default_value_t = 2048, value_parser = clap::value_parser!(u64).range(1..=16_384))]
+    #[arg(long, hide_short_help = true, value_name = "MIB", default_value_t = 2048, value_parser = clap::value_parser!(u64).range(1..=16_384))]
     memory: u64,
     /// Overwrites --out.
     #[arg(long, requires = "out")]

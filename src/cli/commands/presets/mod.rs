@@ -71,7 +71,7 @@ Exit codes: 0 ok, 2 a file, a name or a flag is wrong, 5 too few minutes for one
 
 /// Runs the default settings of other systems and shows which of them do harm.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// A scenario file, or the name of a built-in scenario.
     #[arg(value_name = "SCENARIO", required_unless_present = "scenarios", value_hint = clap::ValueHint::FilePath)]
@@ -81,10 +81,12 @@ pub(crate) struct Arguments {
     scenarios: Vec<PathBuf>,
     /// Folder of stack files; default: experiments/stacks above the scenario, or else the built-in
     /// ones.
-    #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
+    #[arg(long, hide_short_help = true, value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
     stacks: Option<PathBuf>,
-    /// A stack file, a built-in name, or the folder of a search; can be repeated. On one scenario
-    /// it replaces the default presets; with --scenarios it is added and checked like the default.
+    /// A stack file, a built-in name, or the folder of a search.
+    ///
+    /// It can be repeated. On one scenario it replaces the default presets; with --scenarios it is
+    /// added and checked like the default.
     #[arg(long, value_name = "STACK", value_hint = clap::ValueHint::AnyPath)]
     stack: Vec<PathBuf>,
     /// Presets of the folder that take part, separated by commas; default: all.
@@ -94,30 +96,30 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "N", default_value_t = 16, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     seeds: u32,
     /// The first random seed; the others follow it.
-    #[arg(long, default_value_t = 1, env = "HMS_SEED")]
+    #[arg(long, hide_short_help = true, default_value_t = 1, env = "HMS_SEED")]
     seed: u64,
     /// The objective by which presets are ranked.
     #[arg(long, value_name = "NAME", default_value = FIRST)]
     objective: String,
     /// Overrides a value of the scenario, such as `run.duration=10min`. Can be repeated.
-    #[arg(long = "set", value_name = "PATH=VALUE", value_parser = assignment)]
+    #[arg(long = "set", hide_short_help = true, value_name = "PATH=VALUE", value_parser = assignment)]
     overrides: Vec<(String, String)>,
     #[command(flatten)]
     time: TimeArguments,
     /// Parallel runs; default (or 0): one per core. Results do not depend on it.
-    #[arg(long, short, value_name = "N", env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
+    #[arg(long, short, hide_short_help = true, value_name = "N", env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
     jobs: Option<u16>,
     /// Runs even with too few seeds for a significant result.
-    #[arg(long, conflicts_with = "scenarios")]
+    #[arg(long, hide_short_help = true, conflicts_with = "scenarios")]
     anyway: bool,
     /// Prints one JSON object instead of the table.
     #[arg(long, conflicts_with = "csv")]
     json: bool,
     /// Prints a row per preset and objective instead of the table.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     csv: bool,
     /// Prints a Markdown table of the scenarios instead.
-    #[arg(long, requires = "scenarios", conflicts_with = "json")]
+    #[arg(long, hide_short_help = true, requires = "scenarios", conflicts_with = "json")]
     markdown: bool,
     #[arg(from_global)]
     quiet: bool,

@@ -44,42 +44,44 @@ For a plan: plan, stored, confirmed, left (batches), trials, failed, trial_secon
 
 /// Runs every combination of parameter values in a campaign and compares them.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// A campaign file, the name of a built-in sweep campaign, or the folder or URL of a plan.
     #[arg(value_name = "CAMPAIGN", value_hint = clap::ValueHint::FilePath)]
     campaign: PathBuf,
-    /// Folder for the results; default: the one in results/ that holds these runs, or a new one.
+    /// Folder for the results.
+    ///
+    /// Default: the one in results/ that holds these runs, or a new one.
     #[arg(long, value_name = "DIR", value_parser = folders::not_latest(), value_hint = clap::ValueHint::DirPath)]
     out: Option<PathBuf>,
     /// Parallel runs; default (or 0): one per core. Results do not depend on it.
     #[arg(long, short, value_name = "N", env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
     jobs: Option<u16>,
     /// For a plan: runs every N-th batch, beginning with the I-th (from 1).
-    #[arg(long, value_name = "I/N")]
+    #[arg(long, hide_short_help = true, value_name = "I/N")]
     slice: Option<Slice>,
     /// For a plan: runs stored batches again, and ends with exit code 6 if the results differ.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     audit: bool,
     /// Shows the runs and their number, and runs nothing.
     #[arg(long)]
     dry_run: bool,
     /// Performs only the run whose id begins with ID.
-    #[arg(long, value_name = "ID")]
+    #[arg(long, hide_short_help = true, value_name = "ID")]
     only: Option<String>,
     /// With --only: runs it once more and stores all its tables here, as `hms run` does.
-    #[arg(long, value_name = "DIR", value_parser = folders::not_latest(), requires = "only", value_hint = clap::ValueHint::DirPath)]
+    #[arg(long, hide_short_help = true, value_name = "DIR", value_parser = folders::not_latest(), requires = "only", value_hint = clap::ValueHint::DirPath)]
     keep: Option<PathBuf>,
     /// Runs no more than this many of the missing runs.
-    #[arg(long, value_name = "N")]
+    #[arg(long, hide_short_help = true, value_name = "N")]
     limit: Option<usize>,
     #[command(flatten)]
     time: TimeArguments,
     /// Retries failed runs.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     retry_failed: bool,
     /// Stops at the first run that fails.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     fail_fast: bool,
     /// Starts again in a new folder, without reusing runs.
     #[arg(long)]
