@@ -1,6 +1,32 @@
 //! Genetic optimization: genomes, operators, algorithms behind one `ask` and `tell`, noise, proof,
 //! indicators and test problems.
 //!
+//! NSGA-II finds the trade-off between x² and (x − 2)², which is every x from 0 to 2:
+//!
+//! ```standalone_crate
+//! use hms_evolve::algorithms::{Algorithm, standard};
+//! use hms_evolve::genome::Bounds;
+//! use hms_evolve::scores::Measured;
+//! use hms_machine::Seed;
+//!
+//! let space = Bounds::new(vec![-10.0], vec![10.0])?;
+//! let (population_size, objectives) = (20, 2);
+//! let settings = standard::generational(population_size, objectives);
+//! let mut search = standard::nsga2(space, settings, Seed(1));
+//!
+//! for _ in 0..1_000 {
+//!     let candidate = search.ask().expect("every earlier result was told");
+//!     let (id, x) = (candidate.id, candidate.genome[0]);
+//!     search.tell(id, Measured::feasible(&[x * x, (x - 2.0) * (x - 2.0)]));
+//! }
+//!
+//! let population = search.population();
+//! let pareto_front = population.front();
+//! assert!(pareto_front.len() >= 10);
+//! assert!(pareto_front.iter().all(|&row| (-0.1..2.1).contains(&population.genomes[row][0])));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! There are three roles. A *problem* evaluates a genome. An *algorithm* chooses the genome to try
 //! next; it is a plain value, a pure function of its settings, its seed and the results that it was
 //! told, and it can be stored and continued bit for bit. A *driver* connects the two, with whatever

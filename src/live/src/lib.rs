@@ -1,6 +1,34 @@
 //! Runs a scenario for real on this machine: the same [`hms_stack::Node`] as in the simulator,
 //! driven by tokio.
 //!
+//! A service with one replica runs under load for one second. `examples/own_service` adds faults
+//! and a [`Service`] of your own.
+//!
+//! ```standalone_crate
+//! # #[cfg(target_os = "linux")]
+//! fn main() -> Result<(), hms_live::LiveError> {
+//!     use hms_live::{Limits, Program, RunSpec};
+//!
+//!     // Nodes and replicas are this program again. In them, `enter` does not return.
+//!     hms_live::enter(&std::env::args_os().collect::<Vec<_>>(), |_| None);
+//!
+//!     let scenario = r#"
+//!         version = 1
+//!         run = { duration = "1s" }
+//!         cluster = { nodes = 1 }
+//!         service = [{ name = "api", replicas = 1, startup = "0s", work = "0.1ms" }]
+//!         load = [{ service = "api", arrivals = "50/s" }]
+//!     "#;
+//!     let spec = RunSpec { scenario: scenario.to_owned(), seed: 1, ..RunSpec::default() };
+//!     let run = hms_live::run(&spec, &Program::current()?, &Limits::default(), &mut |_| true)?;
+//!
+//!     assert!(run.outcome.recorder.series.iter().any(|row| row.requests.succeeded > 0));
+//!     Ok(())
+//! }
+//! # #[cfg(not(target_os = "linux"))]
+//! # fn main() {}
+//! ```
+//!
 //! [`run`] starts a process for each node, and each node starts a process for each of its agents.
 //! All of them are the calling program, which therefore begins with [`enter`]. Nodes record what
 //! they see. Afterwards these records become the trace and the series of a simulated run, and the

@@ -1,6 +1,25 @@
 //! The interface between a node's software and the simulator, with the units, ids and random
 //! numbers that both use.
 //!
+//! Each random number is addressed by seed, purpose, entity and ordinal. So one more draw for one
+//! purpose never changes the draws for another, and two configurations meet the same faults:
+//!
+//! ```standalone_crate
+//! use hms_machine::{Distribution, Duration, Purpose, Seed, Streams};
+//!
+//! const LATENCY: Purpose = Purpose::named("example/latency");
+//!
+//! let streams = Streams::new(Seed(1));
+//! let latency = Distribution::uniform(10e6, 20e6)?; // nanoseconds
+//! let delay = |link, packet| latency.duration_from(streams.draw(LATENCY, link, packet));
+//!
+//! let first = delay(7, 0);
+//! assert!(Duration::from_millis(10) <= first && first <= Duration::from_millis(20));
+//! assert_ne!(delay(7, 1), first);
+//! assert_eq!(delay(7, 0), first);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! Units ([`Instant`], [`Duration`], [`Ratio`], [`Bytes`]), ids, counter-based random streams,
 //! distributions, and the interface between a node's software and the driver that runs it:
 //! [`Machine`], [`Input`], [`Effect`], [`Context`]. The crate is deterministic: it has no clock,

@@ -1,5 +1,27 @@
 //! Metrics of a program: measured, kept for months, and queried.
 //!
+//! A service counts 30 calls every 15 seconds, and a query finds their rate:
+//!
+//! ```standalone_crate
+//! use hms_machine::{Duration, Instant};
+//! use hms_metrics::{Collector, Query, Registry, Store, store};
+//!
+//! let mut registry = Registry::default();
+//! let calls = registry.counter("shop_calls_total", &[("zone", "a")])?;
+//!
+//! let mut store = Store::new(store::Settings::default())?;
+//! let mut collector = Collector::new(1_000);
+//! for round in 1..=40 {
+//!     registry.add(calls, 30);
+//!     let now = Instant::ZERO + Duration::from_secs(15 * round);
+//!     collector.collect(&mut registry, &mut store, now);
+//! }
+//!
+//! let rates = Query::parse("rate(shop_calls_total[5m])")?.at(&store, store.now())?;
+//! assert!((rates[0].value - 2.0).abs() < 1e-9);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! - [`Registry`] has the program's counters, gauges and [`Histogram`]s, under names with labels.
 //! - A [`Collector`] copies them into a [`Store`], which keeps them compressed: raw, by minutes and
 //!   by hours.

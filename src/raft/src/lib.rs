@@ -1,6 +1,43 @@
 //! Raft consensus: a group of servers that agrees on a log, as long as a majority of them works and
 //! reaches each other.
 //!
+//! Three servers elect a leader and commit a command. [`Group`](testing::group::Group) keeps their
+//! network and disks in memory:
+//!
+//! ```standalone_crate
+//! use hms_machine::{Duration, Instant, NodeId, Seed};
+//! use hms_raft::testing::group::Group;
+//! use hms_raft::{Configuration, Role, Settings};
+//!
+//! let servers = [NodeId(0), NodeId(1), NodeId(2)];
+//! let voters = Configuration::of(servers);
+//! let mut now = Instant::ZERO;
+//! let mut group = Group::new(Settings::default(), Seed(1), &voters, now)?;
+//!
+//! let mut proposed = None;
+//! for _ in 0..1_000 {
+//!     // The owner brings the time, the confirmations of the disk and the messages.
+//!     now = now + Duration::from_millis(10);
+//!     for id in servers {
+//!         group.call(id, |server| server.tick(now));
+//!         group.sync(id, now, group.servers()[&id].writes.len());
+//!     }
+//!     while let Some(message) = group.sent.pop_front() {
+//!         group.call(message.to, |server| server.receive(now, message));
+//!     }
+//!
+//!     let is_leader = |id: &NodeId| group.raft(*id).unwrap().role() == Role::Leader;
+//!     if let Some(leader) = servers.into_iter().find(is_leader) && proposed.is_none() {
+//!         proposed = group.call(leader, |server| server.propose(now, ["x = 1".to_owned()]));
+//!     }
+//! }
+//!
+//! let position = proposed.expect("a leader was elected")?;
+//! assert!(servers.iter().all(|id| group.raft(*id).unwrap().commit() >= position.index));
+//! assert!(group.violation().is_none());
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! [`Raft`] is one server, as a state machine without input and output: its owner brings the time,
 //! messages and confirmations of the disk, and carries out [`Effect`]s. The algorithm is that of
 //! Ongaro and Ousterhout ("In search of an understandable consensus algorithm", 2014; *Raft* in

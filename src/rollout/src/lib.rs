@@ -1,6 +1,24 @@
 //! Safe changes of configuration: documents with versions, a judge of canaries, and rollouts in
 //! waves that undo themselves.
 //!
+//! A canary is as fast as its baseline, but fails every tenth request:
+//!
+//! ```standalone_crate
+//! use hms_rollout::{CanaryVerdict, Judge, Sample, Settings, Side};
+//!
+//! let mut judge = Judge::new(Settings::default())?;
+//! assert!(matches!(judge.verdict(), CanaryVerdict::Inconclusive { .. }));
+//!
+//! for request in 0..2_000 {
+//!     let latency = Sample::Value(10.0 + f64::from(request % 7));
+//!     judge.observe(Side::Baseline, latency);
+//!     judge.observe(Side::Canary, if request % 10 == 0 { Sample::Failed } else { latency });
+//! }
+//!
+//! assert!(matches!(judge.verdict(), CanaryVerdict::Worse(_)));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! - [`Judge`] compares the requests of changed and unchanged hosts while they arrive, and
 //!   [`compare`] two finished samples. Both look at the whole distribution, its tail and failures.
 //!   They say why, or that there was too little traffic.
