@@ -47,6 +47,7 @@ fn json_has_a_row_for_each_target_with_the_documented_keys() {
                 "missed_seeds",
                 "pass",
                 "seeds_needed",
+                "set_by",
                 "target",
                 "value",
                 "verdict"

@@ -41,6 +41,9 @@ Examples:
 The scenario's SLOs ([[slo]]) come first, then the built-in targets. A target is met if the whole 95 % interval of its figure is within \
 it, and missed if the whole interval is outside. Otherwise the result is inconclusive, and the table says how many seeds are needed.
 
+A built-in target is set by the design of the self-healing stack, or by HMS. Those of HMS are stricter, cover a part of the cases, or give a \
+number where the design has none. A miss of either kind ends with exit code 7.
+
 Without a scenario, each target is judged in one scenario of a fixed suite. Seeds are added until its verdict is decided, for at most 10 \
 minutes or --minutes. Stopping at a verdict makes a wrong one likelier than 5 % for a figure that is very near its target. In --json, each row then also has its scenario and seeds.
 
@@ -48,7 +51,8 @@ After --minutes, and after Ctrl-C, the scorecard covers the seeds that finished 
 
 Exit codes: 0 no target is missed, 5 too few minutes for one seed, 7 a target is missed, 130 interrupted.
 --json prints one object: seeds, scenarios,
-  rows: [{ id, criterion, target, value, low, high, pass, verdict, seeds_needed, missed_seeds, blocked, lower_bound }].
+  rows: [{ id, set_by, criterion, target, value, low, high, pass, verdict, seeds_needed, missed_seeds, blocked, lower_bound }].
+  set_by: `scenario`, `design` or `hms`.
   blocked: { faults, of, p95 } and lower_bound: { p95, low, high, of, slow, unavoidable } explain the time to mitigate repairable faults; otherwise null.
   missed_seeds: the seeds that miss a maximum or a target of 0; see `hms run SCENARIO --stack STACK --seed N`.
   pass: true (met), false (missed) or null (inconclusive).
@@ -235,7 +239,14 @@ fn missed(row: &Row) -> String {
 
 fn table(rows: &[Row]) -> String {
     let mut table = Table::new();
-    table.load_style(NOTHING).set_header(["figure", "target", "value", "95 % interval", ""]);
+    table.load_style(NOTHING).set_header([
+        "figure",
+        "set by",
+        "target",
+        "value",
+        "95 % interval",
+        "",
+    ]);
     for row in rows {
         let interval = row
             .low
@@ -253,13 +264,14 @@ fn table(rows: &[Row]) -> String {
         let value = row.value.map_or_else(|| "–".to_owned(), four_digits);
         table.add_row([
             row.label.to_string(),
+            row.set_by.label().to_owned(),
             row.target.clone(),
             value,
             interval.unwrap_or_default(),
             verdict,
         ]);
     }
-    if let Some(column) = table.column_mut(2) {
+    if let Some(column) = table.column_mut(3) {
         column.set_cell_alignment(CellAlignment::Right);
     }
     let mut text = String::new();

@@ -8,7 +8,7 @@ use hms_trial::checkers::changes::Changes;
 
 use super::figures::Figure;
 use super::reading::Reading;
-use super::{Row, pass};
+use super::{Row, SetBy, pass};
 use crate::verdict::{Target, TargetStatus};
 
 /// The targets of precision and recall are the figures of Azure's Gandalf (Li et al., NSDI 2020). A
@@ -16,6 +16,7 @@ use crate::verdict::{Target, TargetStatus};
 pub(super) static FIGURES: [Figure; 6] = [
     Figure {
         id: "AC-S1",
+        set_by: SetBy::Design,
         criterion: "with changes: outages of most requests that they caused, per run",
         label: "rollouts: major outages caused by a change, per run",
         objective: None,
@@ -27,6 +28,7 @@ pub(super) static FIGURES: [Figure; 6] = [
     },
     Figure {
         id: "AC-S1",
+        set_by: SetBy::Hms,
         criterion: "bad pushes that stayed or are still on nodes, per run (0: recall 100 %)",
         label: "rollouts: bad pushes not rolled back, per run (0 is 100 % recall)",
         objective: None,
@@ -36,6 +38,7 @@ pub(super) static FIGURES: [Figure; 6] = [
     },
     Figure {
         id: "AC-S1",
+        set_by: SetBy::Hms,
         criterion: "bad pushes / valid pushes that were stopped (precision)",
         label: "rollouts: bad pushes / valid pushes that were stopped (precision)",
         objective: None,
@@ -45,6 +48,7 @@ pub(super) static FIGURES: [Figure; 6] = [
     },
     Figure {
         id: "AC-S2",
+        set_by: SetBy::Hms,
         criterion: "time from the commit of a change until a node has applied it, p99",
         label: "rollouts: time from commit until a node applies the change, p99",
         objective: None,
@@ -54,6 +58,7 @@ pub(super) static FIGURES: [Figure; 6] = [
     },
     Figure {
         id: "AC-S4",
+        set_by: SetBy::Design,
         criterion: "rollbacks that did not restore every node, per run",
         label: "rollouts: incomplete rollbacks per run",
         objective: None,
@@ -63,6 +68,7 @@ pub(super) static FIGURES: [Figure; 6] = [
     },
     Figure {
         id: "AC-S2",
+        set_by: SetBy::Hms,
         criterion: "time from the commit of a change until a reachable node has applied it, p99",
         label: "rollouts: time from commit until a reachable node applies the change, p99",
         objective: None,
@@ -97,6 +103,7 @@ pub(super) fn validation() -> Row {
     let verdict = if target.is_met_by(share) { TargetStatus::Met } else { TargetStatus::Missed };
     Row {
         id: "AC-S3",
+        set_by: SetBy::Design,
         criterion: Cow::Borrowed("critical parameters that a rule guards besides their range"),
         label: Cow::Borrowed("critical parameters with a validation rule besides their range"),
         target: target.text(""),

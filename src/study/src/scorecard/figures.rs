@@ -2,12 +2,14 @@
 
 use hms_trial::ObjectiveKind;
 
+use super::SetBy;
 use super::reading::Reading;
 use crate::verdict::Target;
 
 /// A figure with a target.
 pub(super) struct Figure {
     pub(super) id: &'static str,
+    pub(super) set_by: SetBy,
     /// The name in `--json`, which must not change.
     pub(super) criterion: &'static str,
     /// The name in tables.
@@ -37,6 +39,7 @@ pub(super) const MITIGATE_WITHIN: f64 = 5.0;
 pub(super) static FIGURES: [Figure; 23] = [
     Figure {
         id: "AS-S1",
+        set_by: SetBy::Hms,
         criterion: "outage of clients from the beginning of the fault on, where any were affected, p95",
         label: "client outage, over faults that affected clients, p95",
         objective: Some(ObjectiveKind::ClientOutageP95),
@@ -46,6 +49,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "HM-S1",
+        set_by: SetBy::Design,
         criterion: "time from the first effect of a fault to its detection, p99",
         label: "time to detect, p99",
         objective: Some(ObjectiveKind::DetectionP99),
@@ -55,6 +59,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "HM-S1",
+        set_by: SetBy::Hms,
         criterion: "the same where something stops, is cut off or refuses, p99",
         label: "time to detect crashes, partitions and refusals, p99",
         objective: None,
@@ -64,6 +69,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "HM-S1",
+        set_by: SetBy::Hms,
         criterion: "time to detect crashes, partitions and refusals, except of replicas that are down already, p99",
         label: "time to detect crashes, partitions and refusals, except of replicas that are down already, p99",
         objective: None,
@@ -73,6 +79,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "HM-S2",
+        set_by: SetBy::Design,
         criterion: "unjustified suspicions / suspicions",
         label: "false suspicions / all suspicions",
         objective: Some(ObjectiveKind::FalsePositiveShare),
@@ -82,6 +89,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "HM-S2",
+        set_by: SetBy::Design,
         criterion: "alarms of every kind that nothing explains / alarms",
         label: "false alarms / all alarms",
         objective: None,
@@ -91,6 +99,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "HM-S3",
+        set_by: SetBy::Design,
         criterion: "CPU of monitoring / CPU of hosts",
         label: "monitoring CPU / host CPU",
         objective: Some(ObjectiveKind::OverheadCpuHealth),
@@ -100,6 +109,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "HM-S3",
+        set_by: SetBy::Design,
         criterion: "bytes of monitoring / bytes of all messages",
         label: "monitoring traffic / all traffic",
         objective: None,
@@ -109,6 +119,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "AS-S1",
+        set_by: SetBy::Hms,
         criterion: "time from detection until callers are answered as before, p95",
         label: "time to mitigate, p95",
         objective: Some(ObjectiveKind::ServiceRecoveryP95),
@@ -118,6 +129,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "AS-S1",
+        set_by: SetBy::Hms,
         criterion: REPAIRABLE,
         label: "time to mitigate repairable faults (crash, pause, slow, leak, disk, zone), p95",
         objective: None,
@@ -127,6 +139,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "AS-S1",
+        set_by: SetBy::Hms,
         criterion: "time to mitigate repairable faults where recovery is not blocked, p95",
         label: "time to mitigate repairable faults where recovery is not blocked, p95",
         objective: None,
@@ -136,6 +149,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "AS-S2",
+        set_by: SetBy::Design,
         criterion: "recoveries that kept all acknowledged state",
         label: "recoveries without loss of acknowledged state",
         objective: Some(ObjectiveKind::StateWhole),
@@ -145,6 +159,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "AS-S2",
+        set_by: SetBy::Hms,
         criterion: "acknowledged entries still there when state was rebuilt",
         label: "acknowledged entries that survived a recovery",
         objective: Some(ObjectiveKind::StateKept),
@@ -154,6 +169,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "AS-S3",
+        set_by: SetBy::Design,
         criterion: "faults healed at the first attempt",
         label: "failures repaired at the first attempt",
         objective: Some(ObjectiveKind::FirstAttempt),
@@ -163,6 +179,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "AS-S3",
+        set_by: SetBy::Hms,
         criterion: "the same of crash, pause, slow, leak, disk and zone faults",
         label: "first-attempt repairs of crash, pause, slow, leak, disk and zone faults",
         objective: None,
@@ -172,6 +189,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "AS-S4",
+        set_by: SetBy::Design,
         criterion: "cascading failures per run",
         label: "cascading failures per run",
         objective: Some(ObjectiveKind::Cascades),
@@ -181,6 +199,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "CB-S1",
+        set_by: SetBy::Design,
         criterion: "time from breach to open breaker, longest",
         label: "time from threshold breach to open breaker, maximum",
         objective: Some(ObjectiveKind::BreakerReaction),
@@ -190,6 +209,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "CB-S3",
+        set_by: SetBy::Design,
         criterion: "failures that overload spread or kept up, per run",
         label: "failures spread or sustained by overload, per run",
         objective: None,
@@ -199,6 +219,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "CB-S4",
+        set_by: SetBy::Design,
         criterion: "CPU of breakers / CPU of hosts",
         label: "breaker CPU / host CPU",
         objective: Some(ObjectiveKind::OverheadCpuBreaker),
@@ -208,6 +229,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "DC-S1",
+        set_by: SetBy::Design,
         criterion: "with coordination: from crash or pause of the leader to the next, longest",
         label: "coordination: leader failover time, maximum",
         objective: None,
@@ -219,6 +241,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "DC-S2",
+        set_by: SetBy::Design,
         criterion: "with coordination: decisions agreed on within 5 s",
         label: "coordination: decisions committed within 5 s",
         objective: None,
@@ -232,6 +255,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "DC-S3",
+        set_by: SetBy::Design,
         criterion: "with coordination: second leaders of a term, per run",
         label: "coordination: terms with two leaders, per run",
         objective: None,
@@ -241,6 +265,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
     Figure {
         id: "DC-S4",
+        set_by: SetBy::Design,
         criterion: "with coordination: reads and writes that are not linearizable, per run",
         label: "coordination: linearizability violations per run",
         objective: None,
@@ -250,9 +275,41 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
 ];
 
+/// The design's criteria that hold for "most" cases, which means more than half. Our percentiles of
+/// the same times are stricter.
+pub(super) static MAJORITIES: [Figure; 2] = [
+    Figure {
+        id: "AS-S1",
+        set_by: SetBy::Design,
+        criterion: "share of faults with an outage that are mitigated within 5 s of their detection",
+        label: "share of faults with an outage that are mitigated within 5 s of their detection",
+        objective: None,
+        target: Target::Above(0.5),
+        unit: "",
+        reading: Reading::Share(|run| within(&run.recoveries, MITIGATE_WITHIN)),
+    },
+    Figure {
+        id: "AC-S2",
+        set_by: SetBy::Design,
+        criterion: "rollouts: share of changes that a node applies within 1 s of their commit",
+        label: "rollouts: share of changes that a node applies within 1 s of their commit",
+        objective: None,
+        target: Target::Above(0.5),
+        unit: "",
+        reading: Reading::Share(|run| within(&run.changes.latencies, 1.0)),
+    },
+];
+
+/// The number of times below the limit, and the number of all times.
+fn within(times: &[f64], limit: f64) -> (f64, f64) {
+    let in_time = times.iter().filter(|time| **time < limit).count();
+    (in_time as f64, times.len() as f64)
+}
+
 /// The figure that needs further runs.
 pub(super) static UNDETECTED_HARM: Figure = Figure {
     id: "HM-S1",
+    set_by: SetBy::Hms,
     criterion: "share of runs in which an undetected gray fault causes or prolongs a client outage",
     label: "share of runs in which an undetected gray fault causes or prolongs a client outage",
     objective: None,

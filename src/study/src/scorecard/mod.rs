@@ -20,7 +20,7 @@ mod whole;
 use std::borrow::Cow;
 
 pub use bound::LowerBound;
-use figures::{FIGURES, Figure, REPAIRABLE, UNDETECTED_HARM};
+use figures::{FIGURES, Figure, MAJORITIES, REPAIRABLE, UNDETECTED_HARM};
 use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_scenario::model::Scenario;
@@ -69,11 +69,37 @@ pub fn promised(objective: ObjectiveKind) -> Option<Promised> {
     Some(Promised { id: figure.id, target: figure.target, unit: figure.unit })
 }
 
+/// Who has set a target.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum SetBy {
+    /// The scenario, as an SLO.
+    Scenario,
+    /// The design of the self-healing stack.
+    Design,
+    /// HMS itself. The target is stricter than the design's, covers a part of its cases, or gives a
+    /// number where the design has none.
+    Hms,
+}
+
+impl SetBy {
+    /// The name in tables.
+    pub fn label(self) -> &'static str {
+        match self {
+            SetBy::Scenario => "scenario",
+            SetBy::Design => "design",
+            SetBy::Hms => "HMS",
+        }
+    }
+}
+
 /// A row of the scorecard.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Row {
     /// The requirement.
     pub id: &'static str,
+    /// Who has set the target.
+    pub set_by: SetBy,
     /// What is measured, as `--json` names it.
     pub criterion: Cow<'static, str>,
     /// What is measured, as tables show it. It needs neither the id nor the row above to be
@@ -273,6 +299,7 @@ fn own(scenario: &Scenario, runs: &[Sample], several: bool) -> Vec<Row> {
             if several { format!("{}: {}", scenario.name, slo.name) } else { slo.name.clone() };
         Row {
             id: OWN,
+            set_by: SetBy::Scenario,
             label: Cow::Owned(format!("SLO: {name}")),
             blocked: None,
             lower_bound: None,
@@ -307,10 +334,14 @@ fn rows(samples: &[Sample], seeds: usize) -> Vec<Row> {
 fn all_figures() -> impl Iterator<Item = (u64, &'static Figure)> {
     let lists = [&FIGURES[..], &whole::FIGURES, &optimization::FIGURES, &changes::FIGURES];
     let mut figures: Vec<_> = (0..).zip(lists.into_iter().flatten()).collect();
-    // It has the last number, so that the intervals of the others stay the same.
-    let harm = (figures.len() as u64, &UNDETECTED_HARM);
-    let last_of_kind = figures.iter().rposition(|(_, figure)| figure.id == UNDETECTED_HARM.id);
-    figures.insert(last_of_kind.map_or(0, |last| last + 1), harm);
+
+    // These get the last numbers and follow the other rows of their requirement, so that released
+    // intervals and the first row of each id stay the same.
+    for added in [&UNDETECTED_HARM].into_iter().chain(&MAJORITIES) {
+        let number = figures.len() as u64;
+        let last_of_kind = figures.iter().rposition(|(_, figure)| figure.id == added.id);
+        figures.insert(last_of_kind.map_or(0, |last| last + 1), (number, added));
+    }
     figures.into_iter()
 }
 
@@ -320,6 +351,7 @@ fn row(figure: &Figure, place: u64, samples: &[Sample], seeds: usize) -> Row {
     let verdict = judged.map(|judged| judged.verdict);
     Row {
         id: figure.id,
+        set_by: figure.set_by,
         criterion: Cow::Borrowed(figure.criterion),
         label: Cow::Borrowed(figure.label),
         blocked: (figure.criterion == REPAIRABLE).then(|| Blocked::new(samples)).flatten(),
@@ -421,6 +453,34 @@ mod tests {
             let passes: Vec<_> =
                 rows[1..].iter().filter(|row| row.id == id).map(|row| row.pass).collect();
             assert_eq!(passes[..2], [Some(false), Some(true)], "{id}");
+        }
+    }
+
+    /// The verdicts of the measured rows of a requirement.
+    fn verdicts(run: Sample, id: &str) -> Vec<(SetBy, Option<bool>)> {
+        let measured = rows(&[run], 1).into_iter().filter(|row| row.value.is_some());
+        measured.filter(|row| row.id == id).map(|row| (row.set_by, row.pass)).collect()
+    }
+
+    #[test]
+    fn a_slow_minority_misses_our_percentile_and_only_a_slow_majority_misses_the_design() {
+        for (slow, meets_design) in [(100, true), (300, false)] {
+            let times = [vec![0.1; 400 - slow], vec![30.0; slow]].concat();
+            let mut run = Sample { recoveries: times.clone(), ..Sample::default() };
+            run.changes.latencies = times;
+
+            let expected = [(SetBy::Hms, Some(false)), (SetBy::Design, Some(meets_design))];
+            assert_eq!(verdicts(run.clone(), "AS-S1"), expected);
+            assert_eq!(verdicts(run, "AC-S2"), expected);
+        }
+    }
+
+    #[test]
+    fn a_requirement_has_a_target_of_the_design_unless_the_design_gives_no_number() {
+        let rows = rows(&[Sample::default()], 1);
+        for Row { id, .. } in &rows {
+            let has_number = rows.iter().any(|row| row.id == *id && row.set_by == SetBy::Design);
+            assert_eq!(has_number, !["CB-S2", "IN-S1"].contains(id), "{id}");
         }
     }
 

@@ -9,6 +9,7 @@ use hms_trial::checkers::changes::Adaptation;
 use hms_trial::planner::{ByEvents, Meter, plan};
 use hms_trial::{ObjectiveKind, Outcome, Trial, stepping};
 
+use super::SetBy;
 use super::figures::Figure;
 use super::reading::Reading;
 use crate::verdict::Target;
@@ -16,6 +17,7 @@ use crate::verdict::Target;
 pub(super) static FIGURES: [Figure; 5] = [
     Figure {
         id: "GA-S1",
+        set_by: SetBy::Design,
         criterion: "with the optimizer: generations until a plan finds nothing better, most",
         label: "optimizer: generations to converge, maximum",
         objective: None,
@@ -25,6 +27,7 @@ pub(super) static FIGURES: [Figure; 5] = [
     },
     Figure {
         id: "GA-S1",
+        set_by: SetBy::Design,
         criterion: "with the optimizer: runs that end before that",
         label: "optimizer: runs that end before it converges",
         objective: None,
@@ -36,6 +39,7 @@ pub(super) static FIGURES: [Figure; 5] = [
     },
     Figure {
         id: "GA-S2",
+        set_by: SetBy::Design,
         criterion: "with the optimizer: time of the engine / time of a plan, on this machine",
         label: "optimizer: engine time / planning time, on this machine",
         objective: None,
@@ -45,6 +49,7 @@ pub(super) static FIGURES: [Figure; 5] = [
     },
     Figure {
         id: "GA-S3",
+        set_by: SetBy::Design,
         criterion: "with the optimizer: lost requests saved, against the same stack without it",
         label: "optimizer: reduction of the error rate",
         objective: None,
@@ -54,6 +59,7 @@ pub(super) static FIGURES: [Figure; 5] = [
     },
     Figure {
         id: "GA-S4",
+        set_by: SetBy::Design,
         criterion: "with the optimizer: generations from new conditions to the last step, mean",
         label: "optimizer: generations to adapt to new conditions, mean",
         objective: None,

@@ -14,7 +14,7 @@ use hms_stack::metrics::{HistoryConfiguration, MetricsConfiguration, Series};
 
 use super::figures::Names;
 use super::reading::wilson;
-use super::{Row, pass};
+use super::{Row, SetBy, pass};
 use crate::verdict::{Target, judge};
 
 const VALUES: Purpose = Purpose::named("scorecard/stored-values");
@@ -46,6 +46,7 @@ pub(super) fn rows(stack: &Configuration) -> Vec<Row> {
         let verdict = judge(value, Some((low, high)), target, 1).verdict;
         Row {
             id,
+            set_by: SetBy::Design,
             criterion: Cow::Borrowed(names.criterion),
             label: Cow::Borrowed(names.label),
             target: target.text(unit),

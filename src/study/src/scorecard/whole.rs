@@ -7,6 +7,7 @@ use hms_scenario::model::FaultKind;
 use hms_trial::checkers::overhead::Shares;
 use hms_trial::{Outcome, SeriesRow, TraceKind};
 
+use super::SetBy;
 use super::figures::{Figure, Names};
 use super::reading::Reading;
 use crate::verdict::Target;
@@ -15,9 +16,16 @@ use crate::verdict::Target;
 pub(super) const DURING_STACK_FAULTS: &str =
     "with faults of the stack: requests lost while one lasts";
 
-const fn share(id: &'static str, names: Names, target: Target, reading: Reading) -> Figure {
+const fn share(
+    id: &'static str,
+    set_by: SetBy,
+    names: Names,
+    target: Target,
+    reading: Reading,
+) -> Figure {
     Figure {
         id,
+        set_by,
         criterion: names.criterion,
         label: names.label,
         objective: None,
@@ -27,11 +35,13 @@ const fn share(id: &'static str, names: Names, target: Target, reading: Reading)
     }
 }
 
-/// The budget of the whole stack is the sum of those for monitoring, metrics and breakers. Clients
-/// count as affected from an error rate of 1 % on, as in outages.
+/// The design gives no number for a breaker's probes or for the whole stack. Our budget for the
+/// whole stack is the sum of those for monitoring, metrics and breakers. Clients count as affected
+/// from an error rate of 1 % on, as in outages.
 pub(super) static FIGURES: [Figure; 5] = [
     share(
         "CB-S2",
+        SetBy::Hms,
         Names {
             criterion: "failed half-open tests / requests of clients, in runs with such tests",
             label: "failed half-open probes / client requests, in runs with such probes",
@@ -41,6 +51,7 @@ pub(super) static FIGURES: [Figure; 5] = [
     ),
     share(
         "PM-S1",
+        SetBy::Design,
         Names {
             criterion: "with metrics: their CPU / CPU of hosts",
             label: "metrics CPU / host CPU",
@@ -50,6 +61,7 @@ pub(super) static FIGURES: [Figure; 5] = [
     ),
     share(
         "PM-S1",
+        SetBy::Design,
         Names {
             criterion: "with metrics: their bytes / bytes of all messages",
             label: "metrics traffic / all traffic",
@@ -59,6 +71,7 @@ pub(super) static FIGURES: [Figure; 5] = [
     ),
     share(
         "IN-S1",
+        SetBy::Hms,
         Names {
             criterion: "CPU of the whole stack / CPU of hosts",
             label: "CPU of the whole stack / host CPU",
@@ -68,6 +81,7 @@ pub(super) static FIGURES: [Figure; 5] = [
     ),
     share(
         "IN-S1",
+        SetBy::Hms,
         Names {
             criterion: DURING_STACK_FAULTS,
             label: "error rate during faults of the stack itself",
