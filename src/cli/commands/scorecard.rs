@@ -41,6 +41,9 @@ Examples:
 The scenario's SLOs ([[slo]]) come first, then the built-in targets. A target is met if the whole 95 % interval of its figure is within \
 it, and missed if the whole interval is outside. Otherwise the result is inconclusive, and the table says how many seeds are needed.
 
+A built-in target is set by the design of the self-healing stack, or by HMS. Those of HMS are stricter, cover a part of the cases, or give a \
+number where the design has none. A miss of either kind ends with exit code 7.
+
 Without a scenario, each target is judged in one scenario of a fixed suite. Seeds are added until its verdict is decided, for at most 10 \
 minutes or --minutes. Stopping at a verdict makes a wrong one likelier than 5 % for a figure that is very near its target. In --json, each row then also has its scenario and seeds.
 
@@ -48,7 +51,8 @@ After --minutes, and after Ctrl-C, the scorecard covers the seeds that finished 
 
 Exit codes: 0 no target is missed, 5 too few minutes for one seed, 7 a target is missed, 130 interrupted.
 --json prints one object: seeds, scenarios,
-  rows: [{ id, criterion, target, value, low, high, pass, verdict, seeds_needed, missed_seeds, blocked, lower_bound }].
+  rows: [{ id, set_by, criterion, target, value, low, high, pass, verdict, seeds_needed, missed_seeds, blocked, lower_bound }].
+  set_by: `scenario`, `design` or `hms`.
   blocked: { faults, of, p95 } and lower_bound: { p95, low, high, of, slow, unavoidable } explain the time to mitigate repairable faults; otherwise null.
   missed_seeds: the seeds that miss a maximum or a target of 0; see `hms run SCENARIO --stack STACK --seed N`.
   pass: true (met), false (missed) or null (inconclusive).
@@ -56,7 +60,7 @@ verdict: `reached` (met), `missed`, `not shown` (inconclusive), or null if no ru
 
 /// Checks SLOs, time to detect and time to recover against targets over many seeds.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
     /// Scenario files or built-in names; their runs are pooled. Default: the reference suite.
     #[arg(value_name = "SCENARIO", value_hint = clap::ValueHint::FilePath)]
@@ -69,14 +73,14 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=SEEDS_MAX))]
     seeds: Option<u64>,
     /// The first random seed; the others follow it.
-    #[arg(long, default_value_t = 1)]
+    #[arg(long, hide_short_help = true, default_value_t = 1)]
     seed: u64,
     #[arg(long = "set", value_name = "PATH=VALUE", value_parser = assignment, help = SET_HELP)]
     overrides: Vec<(String, String)>,
     #[command(flatten)]
     time: TimeArguments,
     /// Parallel runs; default (or 0): one per core. Results do not depend on it.
-    #[arg(long, short, value_name = "N", default_value_t = 0, env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
+    #[arg(long, short, hide_short_help = true, value_name = "N", default_value_t = 0, env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
     jobs: u16,
     /// Prints one JSON object instead of the table.
     #[arg(long)]
@@ -235,7 +239,14 @@ fn missed(row: &Row) -> String {
 
 fn table(rows: &[Row]) -> String {
     let mut table = Table::new();
-    table.load_style(NOTHING).set_header(["figure", "target", "value", "95 % interval", ""]);
+    table.load_style(NOTHING).set_header([
+        "figure",
+        "set by",
+        "target",
+        "value",
+        "95 % interval",
+        "",
+    ]);
     for row in rows {
         let interval = row
             .low
@@ -253,13 +264,14 @@ fn table(rows: &[Row]) -> String {
         let value = row.value.map_or_else(|| "–".to_owned(), four_digits);
         table.add_row([
             row.label.to_string(),
+            row.set_by.label().to_owned(),
             row.target.clone(),
             value,
             interval.unwrap_or_default(),
             verdict,
         ]);
     }
-    if let Some(column) = table.column_mut(2) {
+    if let Some(column) = table.column_mut(3) {
         column.set_cell_alignment(CellAlignment::Right);
     }
     let mut text = String::new();
