@@ -5,7 +5,7 @@
 //! [`Store`] is the state machine. Every server has one, and applies the same [`Command`]s in the
 //! order of the log:
 //!
-//! ```ignore
+//! ```text
 //! // The leader, when a request arrives, and with `Request::Tick` every now and then:
 //! raft.propose(now, [store::Command { at: clock.at(now), request }])?;
 //! // Every server:
