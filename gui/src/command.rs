@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use hms_lab::export::System;
-use hms_machine::{Instant, NodeId};
+use hms_machine::{Instant, NodeId, Seed};
 use hms_search::{FaultOrigin, Objective, Pick, Request};
 use hms_stack::{Configuration, Value};
 
@@ -18,6 +18,7 @@ use crate::view::graph::Selection;
 use crate::view::injection::Injection;
 use crate::view::page::{Page, Tab};
 use crate::view::panel::Panel;
+use crate::view::policy::Template;
 use crate::view::search::Pool;
 
 /// A command. Panels collect commands while a frame is drawn; the app carries them out afterwards.
@@ -110,6 +111,12 @@ pub enum Command {
     Edit(Draft, String),
     /// Revert a text to the contents of its file.
     Discard(Draft),
+    /// Write a draft to its file, although another program has changed that.
+    Overwrite(Draft),
+    /// Read the file of a draft again, in place of any edits.
+    Reload(Draft),
+    /// Do something on the tab Policy.
+    Policy(PolicyAction),
     /// A parameter of the stack was set in the form.
     Set(&'static str, Value),
     /// Draft this configuration of the stack in place of the present one.
@@ -233,6 +240,19 @@ pub enum RemedyAction {
     Search,
 }
 
+/// What a user does with a policy of their own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PolicyAction {
+    /// Copy a template to a file, and open that.
+    Begin(Template),
+    /// Put the script aside, and offer the templates again.
+    Close,
+    /// Show both runs of a seed.
+    OpenSeed(Seed),
+    /// Search the script's parameters.
+    Evolve,
+}
+
 /// What a user does with an experiment.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ExperimentAction {
@@ -250,6 +270,8 @@ pub enum ExperimentAction {
     Agree(bool),
     /// Stop; finished runs are kept.
     Stop,
+    /// Open the built-in campaign of this name.
+    OpenStudy(&'static str),
     /// Put what was opened aside, and go back to the form.
     New,
     /// Save the campaign of the form with its files.
@@ -263,7 +285,7 @@ pub enum ExperimentAction {
 pub enum Kind {
     /// A scenario file.
     Scenario,
-    /// A stack configuration.
+    /// A stack configuration or a script.
     Stack,
     /// A results folder.
     Results,

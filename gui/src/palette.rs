@@ -5,7 +5,7 @@ use egui::{Key, KeyboardShortcut, Modal, Modifiers, ScrollArea, TextEdit, Ui};
 use crate::command::{Command, Draft, Kind};
 use crate::panels::Panel;
 use crate::view::View;
-use crate::view::page::Page;
+use crate::view::page::{Page, Tab};
 
 /// An entry of the palette.
 pub struct Action {
@@ -27,6 +27,8 @@ fn keys(modifiers: Modifiers, key: Key) -> Option<KeyboardShortcut> {
 pub fn actions(view: &View) -> Vec<Action> {
     let action = |name: &str, keys, command| Action { name: name.to_owned(), keys, command };
     let paused = view.live.as_ref().is_some_and(|live| live.paused);
+    let edits_script =
+        (view.page, view.tab) == (Page::Simulate, Tab::Policy) && view.drafts.script.path.is_some();
     let mut actions = vec![
         action("Run", keys(CTRL, Key::Enter), Command::Run),
         action(
@@ -45,7 +47,12 @@ pub fn actions(view: &View) -> Vec<Action> {
         action("Undo", keys(CTRL, Key::Z), Command::Undo),
         action("Redo", keys(CTRL.plus(Modifiers::SHIFT), Key::Z), Command::Redo),
         action("Open stack", None, Command::Pick(Kind::Stack)),
-        action("Save scenario", keys(CTRL, Key::S), Command::Save(Draft::Scenario)),
+        if edits_script {
+            action("Save script", keys(CTRL, Key::S), Command::Save(Draft::Script))
+        } else {
+            action("Save scenario", keys(CTRL, Key::S), Command::Save(Draft::Scenario))
+        },
+        action("Write a policy", None, Command::ShowTab(Tab::Policy)),
         action(
             "Save stack",
             keys(CTRL.plus(Modifiers::SHIFT), Key::S),

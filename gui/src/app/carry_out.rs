@@ -6,7 +6,7 @@ use hms_results::plots;
 
 use super::App;
 use super::files::{Writing, file_name, save_picture};
-use crate::command::Command;
+use crate::command::{Command, Draft};
 use crate::panels::{Panel, focus, layout};
 use crate::view::compare::{Question, compare_runs};
 use crate::view::examples::BLANK;
@@ -77,7 +77,10 @@ impl App {
                     self.carry_out(*command);
                 }
             }
-            Command::KeepEdits => self.replacing = None,
+            Command::KeepEdits => {
+                self.replacing = None;
+                self.conflict = None;
+            }
             Command::Overlay(run) => {
                 self.view.overlay = run;
                 self.view.finding = None;
@@ -116,7 +119,14 @@ impl App {
                 self.view.patch_files = files;
                 self.export(None);
             }
-            Command::ShowTab(tab) => self.show_tab(tab),
+            Command::ShowTab(tab) => {
+                self.view.has_model = true;
+                // A script can be opened before the model has run.
+                if self.view.tab == Tab::Policy && self.view.run().is_none() {
+                    self.go(Page::Simulate);
+                }
+                self.show_tab(tab);
+            }
             Command::OpenFault(origin) => self.open_fault(origin),
             Command::OverlaySearch(None) => self.view.other_search = None,
             Command::OverlaySearch(Some(folder)) => {
@@ -134,7 +144,11 @@ impl App {
             Command::Pick(kind) => pick(&mut self.workers, kind),
             Command::Open(path) => self.open(&path),
             Command::Save(draft) => self.save_draft(draft),
+            Command::Overwrite(draft) => self.write_draft(draft),
+            Command::Reload(draft) => self.reload(draft),
+            Command::Policy(action) => self.act_on_policy(action),
             Command::Edit(draft, text) => self.edit_by_typing(draft, text),
+            Command::Discard(Draft::Script) => self.reload(Draft::Script),
             Command::Discard(draft) => self.edit(draft, self.view.drafts.text(draft).saved.clone()),
             Command::Set(name, value) => self.set_parameter(name, value),
             Command::Adopt(stack) => self.adopt_stack(&stack),

@@ -84,6 +84,32 @@ impl App {
         }
     }
 
+    /// The question which version of a file stays, after another program has changed it.
+    pub(super) fn conflict_dialog_ui(&self, context: &Context, commands: &mut Vec<Command>) {
+        let Some(draft) = self.conflict else { return };
+        let answers = [
+            ("Keep editing", Command::KeepEdits),
+            ("Load the file, and lose my edits", Command::Reload(draft)),
+            ("Overwrite the file", Command::Overwrite(draft)),
+        ];
+
+        let modal = Modal::new(egui::Id::unique("conflict")).show(context, |ui| {
+            ui.heading(format!("{} has changed on disk", self.view.drafts.text(draft).name()));
+            ui.label("Another program has written it since it was opened here.");
+            ui.add_space(6.0);
+            ui.horizontal(|ui| {
+                for (name, command) in answers {
+                    if ui.button(name).clicked() {
+                        commands.push(command);
+                    }
+                }
+            });
+        });
+        if modal.should_close() {
+            commands.push(Command::KeepEdits);
+        }
+    }
+
     /// The question whether to quit, while it is open.
     pub(super) fn quit_dialog_ui(&self, context: &Context, commands: &mut Vec<Command>) {
         let Some(losses) = &self.view.losses else { return };

@@ -108,8 +108,9 @@ impl App {
             files: drafts.files.clone(),
             stack: drafts.stack.text.clone(),
         };
-        let folder = drafts.folder();
-        let job = self.workers.start(move |desk| check(desk, revision, texts, &folder, seed, full));
+        let folders = [drafts.folder(), drafts.stack_folder()];
+        let job =
+            self.workers.start(move |desk| check(desk, revision, texts, &folders, seed, full));
         self.checking = Some(Checking { revision, job });
     }
 }

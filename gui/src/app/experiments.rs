@@ -3,12 +3,16 @@
 use std::path::Path;
 
 use hms_inputs::InputError;
+use hms_search::Objective;
 
 use super::App;
 use super::files::Writing;
-use super::trials::MISTAKES;
+use super::trials::{MISTAKES, Purpose};
 use crate::command::ExperimentAction;
-use crate::view::experiment::{CampaignFiles, Compared, Results, Work, median_run, name_of};
+use crate::view::campaign::Outline;
+use crate::view::experiment::{
+    CampaignFiles, Compared, Results, Varied, Work, median_replicate, name_of, rival_of, run_of,
+};
 use crate::view::page::{Page, Tab};
 use crate::view::recent::{Recent, remember};
 use crate::worker::{IfLong, News, experiment};
@@ -22,6 +26,12 @@ impl App {
         let state = &mut self.view.experiments;
         match action {
             ExperimentAction::Design(design) => {
+                if state.design.as_ref().is_none_or(|known| known.compared != design.compared) {
+                    state.script_choices = match &design.compared {
+                        Compared::Stacks(sources) => Varied::of_scripts(sources),
+                        _ => Vec::new(),
+                    };
+                }
                 state.design = Some(design);
                 state.campaign = None;
                 state.waiting = None;
@@ -70,19 +80,36 @@ impl App {
                 Ok(files) => self.ask_where_to_write(&files.name.clone(), Writing::Campaign(files)),
                 Err(why) => self.view.show_error(why),
             },
-            ExperimentAction::OpenRun(configuration, objective) => {
-                let Some(sweep) = state.sweep().cloned() else { return };
-                let request = self.request(
-                    median_run(&sweep, configuration, &objective),
-                    1,
-                    Some(name_of(&sweep, configuration)),
-                );
-                self.derived.insert(request.first.0);
-                if self.start_runs(vec![request], None).is_some() {
-                    self.view.shown = None;
-                    self.show_tab(Tab::Services);
+            ExperimentAction::OpenStudy(name) => {
+                let files = CampaignFiles::of_study(name);
+                match files.write(&self.results_folder().join(CAMPAIGNS).join(name)) {
+                    Ok(campaign) => self.open_experiment(&campaign),
+                    Err(why) => self.view.show_error(why),
                 }
             }
+            ExperimentAction::OpenRun(configuration, objective) => {
+                self.open_median_run(configuration, &objective);
+            }
+        }
+    }
+
+    /// Shows the median run of a configuration, beside its rival's run of the same seed.
+    fn open_median_run(&mut self, configuration: usize, objective: &Objective) {
+        let Some(sweep) = self.view.experiments.sweep().cloned() else { return };
+        let replicate = median_replicate(&sweep, configuration, objective);
+        let run = |side: usize| (run_of(&sweep, side, replicate), name_of(&sweep, side));
+
+        if let Some(rival) = rival_of(&sweep, objective, configuration) {
+            let purpose = |shown, behind| Purpose::Beside { shown, behind };
+            return self.run_derived_pair(run(configuration), run(rival), purpose, Tab::Services);
+        }
+
+        let (inputs, name) = run(configuration);
+        let request = self.request(inputs, 1, Some(name));
+        self.derived.insert(request.first.0);
+        if self.start_runs(vec![request], None).is_some() {
+            self.view.shown = None;
+            self.show_tab(Tab::Services);
         }
     }
 
@@ -101,6 +128,7 @@ impl App {
         }
 
         state.progress = [0, 0];
+        state.seconds_left = None;
         state.waiting = None;
         state.job = Some(self.workers.start(move |desk| experiment(desk, &work, &parent, if_long)));
         self.view.messages.clear();
@@ -114,6 +142,7 @@ impl App {
         }
         state.forget_model();
         state.opened = Some(path.to_owned());
+        state.outline = Outline::read(path);
         state.campaign = path.is_file().then(|| path.to_owned());
         self.go(Page::Experiments);
     }
@@ -136,7 +165,10 @@ impl App {
                 ));
             }
             News::Invalid(error) => self.view.show_error(error.to_string()),
-            News::Progress(progress) => state.progress = progress,
+            News::Progress(progress, seconds_left) => {
+                state.progress = progress;
+                state.seconds_left = seconds_left;
+            }
             News::Read(_) if state.job.is_some_and(|running| running != job) => {
                 self.view.show_error(RUNNING)
             }
@@ -157,6 +189,9 @@ impl App {
             && state.opened.is_some()
             && state.shown.is_none()
         {
+            if state.outline.parts.is_empty() {
+                state.outline.add_layout(&sweep.layout);
+            }
             state.measured = hms_lab::campaign_charts::sweep_objectives(&sweep.layout);
         }
         state.shown = Some(results);

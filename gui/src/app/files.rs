@@ -16,7 +16,7 @@ use crate::view::experiment::CampaignFiles;
 use crate::view::page::Page;
 use crate::view::run::RunView;
 use crate::worker::{
-    keep, look_near, open, replace, save_as, write_file, write_sheet, write_table,
+    keep, list_results, look_near, open, replace, save_as, write_file, write_sheet, write_table,
 };
 
 /// Data that will be written once a place has been chosen.
@@ -40,7 +40,7 @@ pub(super) enum Writing {
 }
 
 impl App {
-    /// Opens a results folder, a scenario, or a stack; the content shows which it is.
+    /// Opens a results folder, a scenario, a stack or a script; the content shows which it is.
     pub(super) fn open(&mut self, path: &Path) {
         if path.is_dir() || path.file_name().is_some_and(|name| name == MANIFEST) {
             self.view.show_info(format!("Opening {}…", path.display()));
@@ -48,6 +48,9 @@ impl App {
             let path = path.to_owned();
             self.workers.start(move |desk| open(desk, id, &path));
             return;
+        }
+        if path.to_string_lossy().ends_with(hms_trial::SCRIPT_ENDING) {
+            return self.open_script(path);
         }
         let text = match read_text(path) {
             Ok(text) => text,
@@ -116,6 +119,12 @@ impl App {
         self.listing = self.workers.start(move |desk| look_near(desk, &near, built_in.as_deref()));
     }
 
+    /// Finds the folders that the app or the command has written.
+    pub(super) fn list_results(&mut self) {
+        let parent = self.results_folder();
+        self.workers.start(move |desk| list_results(desk, &parent));
+    }
+
     /// A scenario may name its stack. The command line uses that stack, so the window does as well.
     pub(super) fn open_stack_of_scenario(&mut self, path: &Path) {
         let drafts = &mut self.view.drafts;
@@ -163,15 +172,58 @@ impl App {
         })
     }
 
+    /// Writes a draft to its file. It asks first if that would undo the work of another program.
     pub(super) fn save_draft(&mut self, draft: Draft) {
+        let text = self.view.drafts.text(draft);
+        let own_file = text.path.as_deref().filter(|path| !self.is_built_in(path));
+        let on_disk = own_file.and_then(|path| read_text(path).ok());
+
+        if on_disk.is_some_and(|on_disk| on_disk != text.saved && on_disk != text.text) {
+            self.conflict = Some(draft);
+        } else {
+            self.write_draft(draft);
+        }
+    }
+
+    /// Takes the text of a draft from its file.
+    pub(super) fn reload(&mut self, draft: Draft) {
+        self.conflict = None;
+        match self.view.drafts.text(draft).path.as_deref().map(read_text) {
+            Some(Ok(on_disk)) => self.take_from_disk(draft, on_disk),
+            Some(Err(error)) => self.view.show_error(error.to_string()),
+            None => {}
+        }
+    }
+
+    pub(super) fn take_from_disk(&mut self, draft: Draft, on_disk: String) {
+        self.edit(draft, on_disk.clone());
+        self.view.drafts.text_mut(draft).saved = on_disk;
+        if draft == Draft::Script {
+            self.script_saved();
+        }
+    }
+
+    /// Writes a draft to its file whatever that holds, and asks for one if it has none.
+    pub(super) fn write_draft(&mut self, draft: Draft) {
+        self.conflict = None;
         let Some(path) =
             self.view.drafts.text(draft).path.clone().filter(|path| !self.is_built_in(path))
         else {
-            let name = if draft == Draft::Scenario { "scenario.toml" } else { "stack.toml" };
+            let name = match draft {
+                Draft::Scenario => "scenario.toml",
+                Draft::Stack => "stack.toml",
+                Draft::Script => "policy.rhai",
+            };
             return self.ask_where_to_write(name, Writing::Draft(draft));
         };
+
         let text = self.view.drafts.text_mut(draft);
         match replace(&path, text.text.as_bytes()) {
+            // The runs that follow show that it is saved.
+            Ok(()) if draft == Draft::Script => {
+                text.saved = text.text.clone();
+                self.script_saved();
+            }
             Ok(()) => {
                 text.saved = text.text.clone();
                 let rest = if self.view.drafts.is_edited() {
@@ -228,11 +280,15 @@ impl App {
         self.ask_where_to_write(&name, Writing::Run(run));
     }
 
-    /// Saves a table of the shown run, as `hms export` does.
+    /// Saves a table of the shown run, as `hms export` does. Incidents also get their seed.
     pub(super) fn export_table(&mut self, table: Table, format: export::Format) {
         let Some(run) = self.view.run() else { return };
         let mut bytes = Vec::new();
-        let writing = match (run.folder.clone(), run.chronicle.table(table)) {
+        let source = match table {
+            Table::Incidents => (None, Some(run.chronicle.incidents_with_seed())),
+            _ => (run.folder.clone(), run.chronicle.table(table)),
+        };
+        let writing = match source {
             (Some(folder), _) => Writing::Table { folder, table, format },
             (None, Some(frame)) => match export::write_table(frame, format, &mut bytes) {
                 Ok(()) => Writing::Bytes(bytes),
@@ -291,7 +347,8 @@ impl App {
                 if draft == Draft::Scenario {
                     self.name_stack_in_scenario();
                 }
-                self.carry_out(Command::Save(draft));
+                // The dialog has asked about a file that was there.
+                self.write_draft(draft);
                 if draft == Draft::Stack
                     && !self.view.drafts.stack.is_edited()
                     && self.name_stack_in_scenario()

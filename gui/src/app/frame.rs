@@ -28,6 +28,7 @@ impl App {
         self.apply_reports();
         self.play(&context);
         self.intercept_close(&context);
+        self.advance_policy();
         self.advance_steps();
         self.check_drafts();
         let mut commands = palette::pressed(ui, &self.view);
@@ -53,6 +54,7 @@ impl App {
         }
         self.messages_ui(&context, &mut commands);
         self.replace_dialog_ui(&context, &mut commands);
+        self.conflict_dialog_ui(&context, &mut commands);
         self.palette.ui(ui, &self.view, &mut commands);
         self.quit_dialog_ui(&context, &mut commands);
         let now = context.input(|input| input.time);

@@ -14,6 +14,7 @@ mod frame;
 mod model;
 mod pending_fork;
 mod playback;
+mod policy;
 mod recent_runs;
 mod reports;
 mod risks;
@@ -30,7 +31,7 @@ use std::path::PathBuf;
 use egui_tiles::Tree;
 use serde::{Deserialize, Serialize};
 
-use crate::command::Command;
+use crate::command::{Command, Draft};
 use crate::pages::Pages;
 use crate::palette::Palette;
 use crate::panels::{Panel, Panels, layout};
@@ -39,7 +40,7 @@ use crate::view::exchange::ImportRequest;
 use crate::view::recent::Recent;
 use crate::view::undo::Texts;
 use crate::view::{RunId, View};
-use crate::worker::{Travel, Workers};
+use crate::worker::{FileWatch, Travel, Workers};
 
 /// Options of the command line.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -76,6 +77,7 @@ struct Kept {
     dark: bool,
     scenario: KeptText,
     stack: KeptText,
+    script: KeptText,
     stack_name: Option<String>,
     has_model: bool,
     patch_files: Vec<PathBuf>,
@@ -111,6 +113,7 @@ impl Default for Kept {
             dark: true,
             scenario: (&drafts.scenario).into(),
             stack: KeptText::default(),
+            script: KeptText::default(),
             stack_name: None,
             has_model: false,
             patch_files: Vec::new(),
@@ -169,6 +172,14 @@ pub struct App {
     simulate: Option<trials::Purpose>,
     /// A command that waits for the user to discard or keep the edits.
     replacing: Option<Command>,
+    /// A draft whose file has changed on disk, while the user is asked which version stays.
+    conflict: Option<Draft>,
+    /// The thread that watches the script's file.
+    script_watch: Option<FileWatch>,
+    /// The id of the model with which the saved script was started last.
+    policy_request: Option<String>,
+    /// Whether the search of the script's parameters waits for the check of the drafts.
+    evolves_policy: bool,
     /// The import that is in progress, or that the draft comes from.
     import_request: Option<ImportRequest>,
     /// What the last import wrote. The user's edits, saved or not, are the difference from it.
@@ -227,11 +238,22 @@ impl App {
     }
 
     fn with(options: Options, kept: Kept) -> App {
-        let Kept { tree, dark, scenario, stack, stack_name, has_model, patch_files, seed, recent } =
-            kept;
+        let Kept {
+            tree,
+            dark,
+            scenario,
+            stack,
+            script,
+            stack_name,
+            has_model,
+            patch_files,
+            seed,
+            recent,
+        } = kept;
         let mut view = View::default();
         view.drafts.scenario = scenario.into();
         view.drafts.stack = stack.into();
+        view.drafts.script = script.into();
         view.drafts.seed = seed;
         view.drafts.stack_name = stack_name;
         // Earlier versions did not store whether there is a model.
@@ -261,6 +283,10 @@ impl App {
             awaited: None,
             simulate: None,
             replacing: None,
+            conflict: None,
+            script_watch: None,
+            policy_request: None,
+            evolves_policy: false,
             import_request: None,
             imported_texts: Texts::default(),
             saves_at: None,
@@ -281,6 +307,7 @@ impl App {
             quiet_frames: 0,
         };
         app.look_near(std::path::Path::new("."));
+        app.list_results();
         // These options are about what the panels show.
         let is_inspected = options.incident.is_some() || options.measure.is_some();
         if is_inspected || options.panel.is_some() {
@@ -300,6 +327,7 @@ impl App {
             dark: self.dark,
             scenario: (&drafts.scenario).into(),
             stack: (&drafts.stack).into(),
+            script: (&drafts.script).into(),
             stack_name: drafts.stack_name.clone(),
             has_model: self.view.has_model,
             patch_files: self.view.patch_files.clone(),
@@ -315,6 +343,6 @@ impl App {
 
     /// Whether any job is in progress.
     pub fn is_busy(&self) -> bool {
-        self.workers.is_busy() || self.simulate.is_some()
+        self.workers.is_busy() || self.simulate.is_some() || self.evolves_policy
     }
 }

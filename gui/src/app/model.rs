@@ -46,6 +46,7 @@ impl App {
         let drafts = &mut self.view.drafts;
         drafts.scenario = DraftText::opened(path.map(Path::to_owned), text.to_owned());
         self.open_stack_of_scenario(path.unwrap_or(Path::new("")));
+        self.open_script_of_stack();
         self.view.drafts.touch();
     }
 
@@ -215,24 +216,30 @@ impl App {
 
     /// Replaces one text, as a step that can be undone.
     pub(super) fn edit(&mut self, draft: Draft, text: String) {
-        let before = self.texts();
-        self.view.drafts.undo.record(before, None);
-        self.set_text(draft, text);
+        self.set_text(draft, text, None);
     }
 
     /// Replaces one text after a keystroke. Consecutive keystrokes in it are undone together.
     pub(super) fn edit_by_typing(&mut self, draft: Draft, text: String) {
-        let before = self.texts();
-        self.view.drafts.undo.record(before, Some(draft));
-        self.set_text(draft, text);
+        self.set_text(draft, text, Some(draft));
     }
 
-    fn set_text(&mut self, draft: Draft, text: String) {
+    fn set_text(&mut self, draft: Draft, text: String, typed_into: Option<Draft>) {
         let mut texts = self.texts();
         match draft {
             Draft::Scenario => texts.scenario = text,
             Draft::Stack => texts.stack = text,
+            // A script is no part of the model's history: its editor has an undo of its own.
+            Draft::Script => {
+                let script = &mut self.view.drafts.script;
+                script.problems.iter_mut().for_each(|problem| problem.span = None);
+                script.text = text;
+                return;
+            }
         }
+
+        let before = self.texts();
+        self.view.drafts.undo.record(before, typed_into);
         self.set_texts(texts);
     }
 
@@ -277,6 +284,7 @@ impl App {
     pub(super) fn stack_replaced(&mut self) {
         let present = self.texts();
         self.view.drafts.undo.replace_stack(&present);
+        self.open_script_of_stack();
         self.view.drafts.touch();
     }
 
@@ -337,7 +345,7 @@ fn can_be_compared(path: &Path) -> bool {
 
 /// Whether a path is opened as an input or result of HMS, and not imported.
 fn is_hms_file(path: &Path) -> bool {
-    path.extension().is_some_and(|ending| ending == "toml")
+    path.extension().is_some_and(|ending| ending == "toml" || ending == "rhai")
         || path.ends_with(MANIFEST)
         || holds_results(path)
 }

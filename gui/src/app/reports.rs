@@ -51,6 +51,12 @@ impl App {
             Report::Moment(moment) => self.show_moment(*moment),
             Report::Experiment(job, news) => self.apply_experiment_news(job, news),
             Report::OtherSearch(other) => self.overlay_search(other),
+            Report::Policy(job, outcome) if view.policy.job == Some(job) => {
+                self.show_policy(outcome)
+            }
+            Report::Policy(..) => {}
+            Report::ScriptChanged => self.follow_script_file(),
+            Report::Folders(folders) => view.folders = folders,
             Report::Fixed(job, fixed) => {
                 if view.risks.job == Some(job) {
                     view.risks.fixed = Some(*fixed);
@@ -129,6 +135,7 @@ impl App {
         self.search_jobs.retain(|known| *known != job);
         view.risks.job.take_if(|known| *known == job);
         view.experiments.job.take_if(|known| *known == job);
+        view.policy.job.take_if(|known| *known == job);
         view.querying.take_if(|known| *known == job);
         view.jobs.retain(|(known, _)| *known != job);
         self.writings.remove(&job);

@@ -14,6 +14,7 @@ use super::App;
 use super::files::Writing;
 use super::trials::{MISTAKES, Purpose};
 use crate::view::Study;
+use crate::view::campaign::Outline;
 use crate::view::exchange::{ExportRequest, Exported};
 use crate::view::optimization::{Optimization, Progress};
 use crate::view::page::{Page, Tab};
@@ -35,7 +36,8 @@ impl App {
         view.has_model |= page != Page::Start;
         view.messages.retain(|message| message.is_error);
         match page {
-            Page::Start | Page::Model | Page::Optimize | Page::Experiments | Page::Inspect => {}
+            Page::Start => self.list_results(),
+            Page::Model | Page::Optimize | Page::Experiments | Page::Inspect => {}
             Page::Simulate if returns_to_fault => {}
             Page::Simulate => self.simulate = Some(Purpose::Draft),
             Page::Export => {
@@ -115,6 +117,7 @@ impl App {
         if Search::is_in(&study.folder) {
             self.open(&study.folder);
         }
+        self.view.study_outline = Outline::read(&study.campaign);
         self.view.study = Some(study);
         self.go(Page::Optimize);
     }
@@ -268,14 +271,8 @@ impl App {
         let after = (before.with_stack(winner), "optimized".to_owned());
         let position = origin.map(|origin| origin.position);
         let purpose = |shown, behind| Purpose::Fault { shown, behind, position };
-        let first = self.next_run;
-        if self.run_pair(after, (before, search.baseline().to_owned()), purpose) {
-            self.derived.extend(first..self.next_run);
-            if self.running.is_some() {
-                self.view.shown = None;
-            }
-            self.show_tab(Tab::OneFault);
-        }
+        let before = (before, search.baseline().to_owned());
+        self.run_derived_pair(after, before, purpose, Tab::OneFault);
     }
 
     pub(super) fn overlay_search(&mut self, other: Arc<Optimization>) {

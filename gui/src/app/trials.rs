@@ -135,7 +135,7 @@ impl App {
     }
 
     /// The same for any purpose that two runs have.
-    pub(super) fn run_pair(
+    fn run_pair(
         &mut self,
         shown: (Inputs, String),
         behind: (Inputs, String),
@@ -153,6 +153,26 @@ impl App {
             self.awaited = Some((last, purpose(shown, behind)));
         }
         has_started
+    }
+
+    /// The same for runs that a click on a result repeats, which are shown on `tab`.
+    pub(super) fn run_derived_pair(
+        &mut self,
+        shown: (Inputs, String),
+        behind: (Inputs, String),
+        purpose: impl Fn(RunId, RunId) -> Purpose,
+        tab: Tab,
+    ) {
+        let first = self.next_run;
+        if !self.run_pair(shown, behind, purpose) {
+            return;
+        }
+
+        self.derived.extend(first..self.next_run);
+        if self.running.is_some() {
+            self.view.shown = None;
+        }
+        self.show_tab(tab);
     }
 
     /// The id of the run of these inputs. Adds a request, unless the run exists or is requested.

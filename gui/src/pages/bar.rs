@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use egui::{Align, Button, Color32, Label, Layout, Rect, RichText, Stroke, Ui, UiBuilder, vec2};
 use hms_inputs::Inputs;
 
-use crate::command::{Command, Draft, Kind};
+use crate::command::{Command, Draft, Kind, PolicyAction};
 use crate::theme::{Colors, Size, bold};
 use crate::view::View;
 use crate::view::page::{Page, Tab};
@@ -71,8 +71,8 @@ fn left_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
 fn subject(view: &View) -> Option<String> {
     let name =
         |inputs: &Inputs, settings: &str| format!("{}  ·  {settings}", inputs.scenario().name);
-    let shows_run =
-        view.page == Page::Inspect || (view.page == Page::Simulate && view.tab != Tab::Risks);
+    let shows_run = view.page == Page::Inspect
+        || (view.page == Page::Simulate && !matches!(view.tab, Tab::Risks | Tab::Policy));
     let shows_search = matches!(view.page, Page::Optimize | Page::Export);
     if shows_run && let Some(run) = view.run() {
         return Some(name(&run.chronicle.inputs, &run.configuration));
@@ -102,7 +102,7 @@ fn file_menu(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     let entries = [
         ("Import files…", true, Command::Pick(Kind::Import)),
         ("Open a scenario…", true, Command::Pick(Kind::Scenario)),
-        ("Open settings…", true, Command::Pick(Kind::Stack)),
+        ("Open settings or a script…", true, Command::Pick(Kind::Stack)),
         ("Open a campaign…", true, Command::Pick(Kind::Campaign)),
         ("Open results…", true, Command::Pick(Kind::Results)),
         ("Save the scenario", view.has_model, Command::Save(Draft::Scenario)),
@@ -155,6 +155,13 @@ fn next_step(view: &View) -> Option<(&'static str, Option<Command>)> {
         Page::Start | Page::Inspect => return None,
         Page::Experiments => {
             ("Export", when(view.experiments.shown.is_some(), Command::Go(Page::Export)))
+        }
+        Page::Simulate if view.tab == Tab::Policy && view.drafts.script.path.is_some() => {
+            let policy = &view.policy;
+            let has_run = policy.mistake.is_none() && !view.drafts.script.is_edited();
+            let has_parameters = policy.runs.as_ref().is_some_and(|runs| runs.has_parameters());
+            let evolve = Command::Policy(PolicyAction::Evolve);
+            ("Evolve its parameters", when(has_run && has_parameters, evolve))
         }
         Page::Simulate if view.tab == Tab::OneFault && view.optimization.is_some() => {
             ("Back to the result", Some(Command::Go(Page::Optimize)))

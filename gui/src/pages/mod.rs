@@ -16,6 +16,7 @@ use egui::{Align, Label, Layout, ProgressBar, Rect, RichText, Ui, UiBuilder, vec
 use crate::command::Command;
 use crate::theme::{Colors, GAP, MARGIN, Size, bold};
 use crate::view::View;
+use crate::view::campaign::Outline;
 use crate::view::page::Page;
 use crate::view::wording::in_app;
 use crate::widgets::card::{self, region};
@@ -98,6 +99,19 @@ fn notice(ui: &mut Ui, area: Rect) -> Ui {
         inside.new_child(UiBuilder::new().max_rect(middle).layout(Layout::top_down(Align::Center)));
     middle.spacing_mut().item_spacing.y = GAP;
     middle
+}
+
+/// What a campaign asks for.
+fn outline_ui(ui: &mut Ui, outline: &Outline) {
+    ui.heading(&outline.name);
+    if !outline.description.is_empty() {
+        ui.label(&outline.description);
+    }
+    for (heading, text) in &outline.parts {
+        ui.label(card::small(heading));
+        ui.add_space(-3.0);
+        ui.label(text);
+    }
 }
 
 /// A thin bar that shows how much of some work is done.

@@ -1,5 +1,7 @@
 //! The start page: import, examples and recent work.
 
+use std::path::PathBuf;
+
 use egui::accesskit::Role;
 use egui::{
     Align, CornerRadius, Layout, Link, Rect, RichText, ScrollArea, Sense, Stroke, StrokeKind, Ui,
@@ -11,6 +13,7 @@ use crate::theme::{Colors, GAP, MARGIN, RADIUS, Size, bold, regular};
 use crate::view::View;
 use crate::view::draft::Model;
 use crate::view::examples::{EXAMPLES, Example};
+use crate::view::recent::Source;
 use crate::widgets::card::{button, columns, primary, region};
 use crate::widgets::{graph, keys};
 
@@ -66,7 +69,32 @@ impl StartPage {
                 commands.push(Command::RunAgain(place));
             }
         }
+        folders_ui(ui, view, commands);
     }
+}
+
+/// The results that are not among the recent ones, such as those of the command.
+fn folders_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    let is_recent = |folder: &&PathBuf| {
+        view.recent
+            .iter()
+            .any(|recent| matches!(&recent.source, Source::Folder(known) if known == *folder))
+    };
+    let mut others = view.folders.iter().filter(|folder| !is_recent(folder)).peekable();
+    if others.peek().is_none() {
+        return;
+    }
+
+    heading(ui, "In your results folder");
+    ui.horizontal_wrapped(|ui| {
+        ui.spacing_mut().item_spacing.x = 2.0 * GAP;
+        for folder in others {
+            let name = folder.file_name().unwrap_or_default().to_string_lossy();
+            if ui.link(name).on_hover_text(folder.display().to_string()).clicked() {
+                commands.push(Command::Open(folder.clone()));
+            }
+        }
+    });
 }
 
 fn heading(ui: &mut Ui, text: &str) {

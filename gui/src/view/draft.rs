@@ -33,6 +33,8 @@ pub enum Draft {
     Scenario,
     /// The stack configuration.
     Stack,
+    /// The script of the user's own policy.
+    Script,
 }
 
 /// A text, its file, and its mistakes.
@@ -99,6 +101,9 @@ pub struct Drafts {
     pub scenario: DraftText,
     /// The stack; empty: all defaults.
     pub stack: DraftText,
+    /// The script of the tab Policy; without a path, there is none. Only its saved text runs, and it
+    /// belongs to the model only if the stack names it.
+    pub script: DraftText,
     /// The name of the stack, if that is not the name of its file.
     pub stack_name: Option<String>,
     /// The files that the scenario refers to, if it was taken from a result and has no folder.
@@ -128,6 +133,7 @@ impl Default for Drafts {
         Drafts {
             scenario: DraftText::opened(None, QUICKSTART.to_owned()),
             stack: DraftText::default(),
+            script: DraftText::default(),
             stack_name: None,
             files: Vec::new(),
             undo: Undo::default(),
@@ -144,23 +150,25 @@ impl Default for Drafts {
 }
 
 impl Drafts {
-    /// One of the two texts.
+    /// One of the texts.
     pub fn text(&self, draft: Draft) -> &DraftText {
         match draft {
             Draft::Scenario => &self.scenario,
             Draft::Stack => &self.stack,
+            Draft::Script => &self.script,
         }
     }
 
-    /// One of the two texts, to be changed.
+    /// One of the texts, to be changed.
     pub fn text_mut(&mut self, draft: Draft) -> &mut DraftText {
         match draft {
             Draft::Scenario => &mut self.scenario,
             Draft::Stack => &mut self.stack,
+            Draft::Script => &mut self.script,
         }
     }
 
-    /// Whether a text has edits that are in no file.
+    /// Whether scenario or stack has edits that are in no file.
     pub fn is_edited(&self) -> bool {
         self.scenario.is_edited() || self.stack.is_edited()
     }
@@ -210,6 +218,15 @@ impl Drafts {
     /// The folder in which files are looked for that the scenario refers to.
     pub fn folder(&self) -> PathBuf {
         self.scenario.path.as_deref().and_then(Path::parent).unwrap_or(Path::new("")).to_owned()
+    }
+
+    /// The folder to which paths in the stack are relative.
+    pub fn stack_folder(&self) -> PathBuf {
+        self.stack
+            .path
+            .as_deref()
+            .and_then(Path::parent)
+            .map_or_else(|| self.folder(), Path::to_owned)
     }
 
     /// Whether the present texts are correct and can be run.

@@ -127,7 +127,7 @@ impl OneFault {
             title: "One fault".to_owned(),
             subtitle: self.sentence(),
             across: "time to restore service (s)".to_owned(),
-            parts: vec!["detect", "decide", "start"],
+            parts: vec!["diagnose", "decide", "start"],
             bars: bars.collect(),
         }
     }
@@ -177,7 +177,7 @@ impl Lane {
                 return match phase.kind {
                     PhaseKind::Detect => "Requests fail or wait. The fault is not confirmed yet.",
                     PhaseKind::Decide => "The fault is known. No remedy has taken effect yet.",
-                    PhaseKind::Start => "The replica starts. Requests still fail or wait.",
+                    PhaseKind::Start => start_caption(phase, seconds - (end - phase.seconds)),
                     PhaseKind::Aftermath => "The fault is over, but requests still fail or wait.",
                     PhaseKind::Wait => "Requests fail or wait. Nothing is restarted.",
                 };
@@ -188,6 +188,18 @@ impl Lane {
         } else {
             "This fault fails no requests now."
         }
+    }
+}
+
+/// What goes on so many seconds into the phase that begins with the start of a replica. That phase
+/// lasts until users are served, which can be long after the start has ended or failed.
+fn start_caption(phase: &Phase, seconds: f64) -> &'static str {
+    match &phase.reason {
+        Reason::StartUp(time, _) if seconds <= time.as_secs_f64() => {
+            "The replica starts. Requests still fail or wait."
+        }
+        Reason::StartUp(..) => "A replica is ready, but requests still fail or wait.",
+        _ => "A start was tried, and has not succeeded. Requests still fail or wait.",
     }
 }
 

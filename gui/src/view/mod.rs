@@ -1,6 +1,7 @@
 //! The input of a frame: immutable models that are built off the UI thread, and the selection that
 //! all panels share.
 
+pub mod campaign;
 pub mod compare;
 pub mod distribution;
 pub mod draft;
@@ -22,6 +23,7 @@ pub mod optimization;
 pub mod page;
 pub mod panel;
 pub mod player;
+pub mod policy;
 pub mod pyramid;
 pub mod recent;
 pub mod risks;
@@ -96,6 +98,8 @@ pub struct View {
     pub other_search: Option<Arc<Optimization>>,
     /// The review of the model.
     pub risks: risks::Risks,
+    /// The runs of the user's script.
+    pub policy: policy::Policy,
     /// The user's files that an export patches.
     pub patch_files: Vec<PathBuf>,
     /// The export that was asked for last.
@@ -116,6 +120,8 @@ pub struct View {
     pub player: Player,
     /// Recent runs, newest first, those of earlier starts included.
     pub recent: Vec<Recent>,
+    /// The folders among the results, newest first, whoever has written them.
+    pub folders: Vec<PathBuf>,
     /// The selected incident.
     pub incident: Option<usize>,
     /// The selected instant.
@@ -138,6 +144,8 @@ pub struct View {
     pub experiments: experiment::Experiments,
     /// The optimization campaign that was opened last.
     pub study: Option<Study>,
+    /// What its file asks for.
+    pub study_outline: campaign::Outline,
     /// The tables of `optimization`, for the panels.
     pub search: Option<Arc<Search>>,
     /// Configurations for comparison with a run or a candidate: our default, everything off, and
@@ -265,6 +273,16 @@ impl View {
         }
         if inputs.stack() == drafted.stack() {
             return self.drafts.run_line(inputs.seed().0, None);
+        }
+
+        if let Some((runs, path)) = self.policy.runs.as_ref().zip(self.drafts.script.path.as_ref())
+            && drafted.stack() == runs.inputs[0].stack()
+            && inputs.stack() == runs.inputs[1].stack()
+            && self.policy.mistake.is_none()
+        {
+            let setting = format!("stack.{}={}", hms_stack::script::FILE, path.display());
+            let line = self.drafts.run_line(inputs.seed().0, None)?;
+            return Some(format!("{line} --set {}", draft::quoted(setting.as_ref())));
         }
 
         let search = self.optimization.as_ref().filter(|search| search.confirmed().is_some())?;

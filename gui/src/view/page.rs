@@ -54,16 +54,19 @@ pub enum Tab {
     Figures,
     /// The review of the model.
     Risks,
+    /// The user's script, beside its runs.
+    Policy,
 }
 
 impl Tab {
     /// All, with their titles.
-    pub const ALL: [(Tab, &str); 6] = [
+    pub const ALL: [(Tab, &str); 7] = [
         (Tab::Services, "Services"),
         (Tab::Hosts, "Hosts"),
         (Tab::OneFault, "One fault"),
         (Tab::Learning, "Learning"),
         (Tab::Figures, "Figures"),
         (Tab::Risks, "Risks"),
+        (Tab::Policy, "Policy"),
     ];
 }

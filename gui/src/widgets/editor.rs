@@ -1,4 +1,4 @@
-//! A text editor for TOML that underlines mistakes.
+//! A text editor for TOML and scripts that underlines mistakes.
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -22,6 +22,8 @@ pub struct Editor {
     jump: Option<usize>,
     /// The file of the text: another one is shown from its beginning.
     file: Option<PathBuf>,
+    /// The first mistake of a script when it was drawn last. A new one is brought into view.
+    marked: Option<Range<usize>>,
 }
 
 impl Editor {
@@ -31,8 +33,12 @@ impl Editor {
         let mut clicked = false;
         let wrong = theme::text(ui.visuals(), theme::BAD);
         for problem in text.problems.iter().take(6) {
-            let place =
-                format!("line {}, column {}: {}", problem.line, problem.column, problem.message);
+            // Of a script's mistake, only the line is known.
+            let place = match text.path.as_deref().and_then(|path| path.extension()) {
+                Some(ending) if ending == "rhai" => format!("line {}", problem.line),
+                _ => format!("line {}, column {}", problem.line, problem.column),
+            };
+            let place = format!("{place}: {}", problem.message);
             let row = ui.add(Label::new(RichText::new(place).color(wrong)).sense(Sense::click()));
             if row.clicked()
                 && let Some(span) = &problem.span
@@ -64,14 +70,21 @@ impl Editor {
         let (name, hint) = match draft {
             Draft::Scenario => ("Text of the scenario", ""),
             Draft::Stack => ("Text of the stack", "Empty: every parameter has its default."),
+            Draft::Script => ("Text of the script", ""),
         };
-        let edited = self.ui(ui, name, hint, drafts.text(draft));
+        let comment = if draft == Draft::Script { "//" } else { "#" };
+        let edited = self.ui(ui, [name, hint, comment], drafts.text(draft));
         commands.extend(edited.map(|text| Command::Edit(draft, text)));
     }
 
     /// Draws the editor over `draft`; returns the new text if it was edited. `name` is for screen
-    /// readers.
-    fn ui(&mut self, ui: &mut Ui, name: &str, hint: &str, draft: &DraftText) -> Option<String> {
+    /// readers, and `comment` begins a comment.
+    fn ui(
+        &mut self,
+        ui: &mut Ui,
+        [name, hint, comment]: [&str; 3],
+        draft: &DraftText,
+    ) -> Option<String> {
         if self.buffer != draft.text {
             draft.text.clone_into(&mut self.buffer);
         }
@@ -84,12 +97,18 @@ impl Editor {
             draft.problems.iter().filter_map(|problem| problem.span.clone()).collect();
         spans.sort_by_key(|span| span.start);
         let id = ui.make_persistent_id(name);
-        let mut layouter =
-            |ui: &Ui, buffer: &dyn TextBuffer, _wrap: f32| layout(ui, buffer.as_str(), &spans);
+        let mut layouter = |ui: &Ui, buffer: &dyn TextBuffer, _wrap: f32| {
+            layout(ui, buffer.as_str(), comment, &spans)
+        };
         let jump = self
             .jump
             .take()
             .map(|byte| self.buffer.get(..byte).map_or(0, |before| before.chars().count()));
+        // Mistakes of TOML come and go with each keystroke, where the cursor is anyway.
+        let first = spans.first().filter(|_| comment != "#").cloned();
+        let is_new = std::mem::replace(&mut self.marked, first.clone()) != first;
+        let revealed = first.filter(|_| is_new).and_then(|span| self.buffer.get(..span.start));
+        let revealed = revealed.map(|before| before.chars().count());
         let buffer = &mut self.buffer;
         let changed = area.show(ui, |ui| {
             let edit = TextEdit::multiline(buffer)
@@ -112,6 +131,8 @@ impl Editor {
             });
             if let Some(at) = jump {
                 put_cursor(ui, id, at, &mut output.state);
+            }
+            if let Some(at) = jump.or(revealed) {
                 let place = output.galley.pos_from_cursor(CCursor::new(at));
                 ui.scroll_to_rect(
                     place.translate(output.galley_pos.to_vec2()),
@@ -131,7 +152,12 @@ fn put_cursor(ui: &Ui, id: Id, at: usize, state: &mut egui::text_edit::TextEditS
 }
 
 /// The text with comments and headings in their colours, and mistakes underlined.
-fn layout(ui: &Ui, text: &str, wrong: &[Range<usize>]) -> std::sync::Arc<Galley> {
+fn layout(
+    ui: &Ui,
+    text: &str,
+    comment_mark: &str,
+    wrong: &[Range<usize>],
+) -> std::sync::Arc<Galley> {
     let font = TextStyle::Monospace.resolve(ui.style());
     let bad = theme::text(ui.visuals(), theme::BAD);
     let mut job = LayoutJob::default();
@@ -139,10 +165,10 @@ fn layout(ui: &Ui, text: &str, wrong: &[Range<usize>]) -> std::sync::Arc<Galley>
     let mut start = 0;
     for line in text.split_inclusive('\n') {
         let end = start + line.len();
-        let comment = start + comment_of(line).unwrap_or(line.len());
+        let comment = start + comment_of(line, comment_mark).unwrap_or(line.len());
         let heading = theme::text(ui.visuals(), theme::ACTION);
-        let color =
-            if line.trim_start().starts_with('[') { heading } else { ui.visuals().text_color() };
+        let is_heading = line.trim_start().starts_with('[') || line.starts_with("fn ");
+        let color = if is_heading { heading } else { ui.visuals().text_color() };
         append(&mut job, text, start..comment, &font, [color, bad], wrong);
         append(&mut job, text, comment..end, &font, [weak(ui.visuals()), bad], wrong);
         start = end;
@@ -154,12 +180,12 @@ fn weak(visuals: &Visuals) -> Color32 {
     visuals.weak_text_color()
 }
 
-/// Where the comment of a line begins: at the first `#` outside of quotes.
-fn comment_of(line: &str) -> Option<usize> {
+/// Where the comment of a line begins: at the first `mark` outside of quotes.
+fn comment_of(line: &str, mark: &str) -> Option<usize> {
     let mut quote = None;
     for (place, letter) in line.char_indices() {
         match (letter, quote) {
-            ('#', None) => return Some(place),
+            (_, None) if line[place..].starts_with(mark) => return Some(place),
             ('"' | '\'', None) => quote = Some(letter),
             (letter, Some(open)) if letter == open => quote = None,
             (_, _) => {}
@@ -254,7 +280,7 @@ mod tests {
 
     #[test]
     fn a_comment_begins_at_a_number_sign_outside_of_quotes() {
-        assert_eq!(comment_of("name = \"a # b\" # c\n"), Some(15));
-        assert_eq!(comment_of("x = 1"), None);
+        assert_eq!(comment_of("name = \"a # b\" # c\n", "#"), Some(15));
+        assert_eq!(comment_of("x = 1", "#"), None);
     }
 }

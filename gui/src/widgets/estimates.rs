@@ -51,13 +51,8 @@ pub fn draw(ui: &Ui, chart: &Chart, up_text: &dyn Fn(f64) -> String) -> Scatter 
     for (position, curve) in chart.curves.iter().enumerate() {
         draw_curve(ui, &scatter, curve, color_of(position));
     }
-    let stretches =
-        chart.curves.iter().filter(|curve| !curve.dots).flat_map(|curve| curve.points.windows(2));
-    let mut taken = Vec::from_iter(
-        stretches
-            .map(|ends| Rect::from_points(&scatter.line(ends)))
-            .filter(|stretch| stretch.height() < 8.0),
-    );
+    let mut taken: Vec<Rect> =
+        chart.curves.iter().flat_map(|curve| covered(&scatter, curve)).collect();
     for (position, curve) in chart.curves.iter().enumerate().rev() {
         if curve.role != CurveRole::Data || (has_several && !chart.curves[0].marked) {
             taken.extend(draw_name(
@@ -71,6 +66,23 @@ pub fn draw(ui: &Ui, chart: &Chart, up_text: &dyn Fn(f64) -> String) -> Scatter 
     }
     draw_remarks(ui, &scatter, chart);
     scatter
+}
+
+/// The places that a curve covers, and that no name may hide.
+fn covered(scatter: &Scatter, curve: &ChartCurve) -> Vec<Rect> {
+    let line = scatter.line(&curve.points);
+    if curve.dots {
+        return line.iter().map(|dot| Rect::from_center_size(*dot, vec2(10.0, 10.0))).collect();
+    }
+
+    // One box around a slope would also hold the free room beside it.
+    let pieces = |ends: &[Pos2]| {
+        let [from, until] = [ends[0], ends[1]];
+        let count = ((until - from).abs().min_elem() / 4.0).ceil().max(1.0);
+        let at = move |piece: u32| from.lerp(until, piece as f32 / count);
+        (0..count as u32).map(move |piece| Rect::from_two_pos(at(piece), at(piece + 1)))
+    };
+    line.windows(2).filter(|ends| ends.iter().all(|end| end.is_finite())).flat_map(pieces).collect()
 }
 
 /// Writes beside a point that it rests on fewer runs, or is a lower bound.
@@ -189,7 +201,7 @@ fn draw_curve(ui: &Ui, scatter: &Scatter, curve: &ChartCurve, color: Color32) {
 }
 
 /// Writes the name at the last dot or on the last stretch of a line, inside the plot and
-/// where no other name or flat line is. Returns its place.
+/// where no other name or curve is. Returns its place.
 fn draw_name(
     ui: &Ui,
     scatter: &Scatter,
@@ -208,18 +220,22 @@ fn draw_name(
     let painter = ui.painter();
     let galley = painter.layout_no_wrap(curve.name.clone(), bold(Size::Small), color);
     let plot = scatter.plot.expand(8.0);
-    let places = NAME_OFFSETS.map(|offset| {
-        let rect = Align2::CENTER_CENTER.anchor_size(anchor + vec2(0.0, offset), galley.size());
+    let place_at = |offset: egui::Vec2| {
+        let rect = Align2::CENTER_CENTER.anchor_size(anchor + offset, galley.size());
         let shift = (plot.left() - rect.left()).max(0.0) + (plot.right() - rect.right()).min(0.0);
         rect.translate(vec2(shift, 0.0))
-    });
+    };
+    let aside = galley.size().x / 2.0 + 4.0;
+    let mut places = NAME_OFFSETS
+        .into_iter()
+        .flat_map(|up| [0.0, aside, -aside].map(|across| place_at(vec2(across, up))));
     let is_free = |rect: &Rect| {
         plot.y_range().contains(rect.top())
             && plot.y_range().contains(rect.bottom())
             && taken.iter().all(|other| !other.intersects(*rect))
     };
-    let place = places.into_iter().find(is_free).unwrap_or(places[0]);
-    painter.rect_filled(place.expand(1.0), 3.0, Colors::of(ui).card.gamma_multiply(0.8));
+    let place = places.find(is_free).unwrap_or(place_at(vec2(0.0, NAME_OFFSETS[0])));
+    painter.rect_filled(place, 3.0, Colors::of(ui).card.gamma_multiply(0.8));
     painter.galley(place.min, galley, color);
     Some(place)
 }

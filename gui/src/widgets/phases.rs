@@ -21,7 +21,8 @@ const TEXT_GAP: f32 = 22.0;
 /// The name of a phase, its color, and that of text on it.
 pub fn look(kind: PhaseKind, colors: &Colors) -> (&'static str, Color32, Color32) {
     match kind {
-        PhaseKind::Detect => ("detect", theme::BELIEF, Color32::BLACK),
+        // The time to detect ends with the first alarm, and this phase with the decisive one.
+        PhaseKind::Detect => ("diagnose", theme::BELIEF, Color32::BLACK),
         PhaseKind::Decide => ("decide", Colors::PRIMARY, Color32::WHITE),
         PhaseKind::Start => ("start", colors.quiet, colors.text),
         PhaseKind::Aftermath => ("aftermath", theme::FAULT, Color32::WHITE),
@@ -108,6 +109,8 @@ fn draw_bar(painter: &Painter, colors: &Colors, lane: &Lane, row: Rect, x_of: &d
         }
         begin += phase.seconds;
     }
+    draw_detection(painter, colors, lane, row, x_of);
+
     let end = pos2(x_of(begin), row.center().y);
     let color = if lane.episode.is_censored { colors.bad } else { colors.good };
     let served = if lane.is_restored() { "served: " } else { "" };
@@ -119,6 +122,28 @@ fn draw_bar(painter: &Painter, colors: &Colors, lane: &Lane, row: Rect, x_of: &d
         bold(Size::Body),
         color,
     );
+}
+
+/// Marks the first alarm above the bar, with the time to detect that all other pages give.
+fn draw_detection(
+    painter: &Painter,
+    colors: &Colors,
+    lane: &Lane,
+    row: Rect,
+    x_of: &dyn Fn(f64) -> f32,
+) {
+    let episode = &lane.episode;
+    let Some((at, time)) = episode.detected.zip(episode.time_to_detect) else { return };
+    let seconds = at.saturating_since(episode.start).as_secs_f64();
+    if seconds > lane.seconds() {
+        return;
+    }
+
+    let x = x_of(seconds);
+    painter.vline(x, row.top() - 12.0..=row.top(), Stroke::new(1.5, colors.weak));
+    let text = format!("detected in {}", time_text(time));
+    let corner = pos2(x + 4.0, row.top() - 1.0);
+    painter.text(corner, Align2::LEFT_BOTTOM, text, regular(Size::Small), colors.weak);
 }
 
 /// Writes below each phase what decided it, further right if the last text is in the way. What the

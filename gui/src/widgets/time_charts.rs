@@ -236,15 +236,35 @@ fn draw_bands(painter: &Painter, colors: &Colors, run: &RunView, area: Rect) {
             colors.band,
         );
     }
-    for (place, band) in bands.iter().enumerate() {
-        let from = position_of(band.from, track, run) + 4.0;
-        let next =
-            bands.get(place + 1).map_or(track.max, |next| position_of(next.from, track, run));
-        if next - from > 40.0 {
-            let name =
-                fitted(painter, &band.name, regular(Size::Small), colors.weak, next - from - 2.0);
-            painter.galley(pos2(from, area.top() + 2.0), name, Color32::PLACEHOLDER);
+    draw_band_names(painter, colors, run, area);
+}
+
+/// Names the bands, each above a rule of its length. Where bands overlap, the longest is named
+/// first: it is the one that fills the chart, and a short one's name would pass for its own.
+fn draw_band_names(painter: &Painter, colors: &Colors, run: &RunView, area: Rect) {
+    let track = area.x_range();
+    let mut bands: Vec<_> = run.story.bands.iter().collect();
+    bands.sort_by(|first, second| {
+        (second.until - second.from).total_cmp(&(first.until - first.from))
+    });
+
+    let mut taken: Vec<Rangef> = Vec::new();
+    for band in bands {
+        let [from, until] = [band.from, band.until].map(|at| position_of(at, track, run));
+        if taken.iter().any(|other| other.contains(from)) {
+            continue;
         }
+        let starts = taken.iter().map(|other| other.min).filter(|start| *start > from);
+        let room = starts.fold(track.max, f32::min) - from - 6.0;
+        if room < 40.0 {
+            continue;
+        }
+
+        let name = fitted(painter, &band.name, regular(Size::Small), colors.weak, room);
+        let until = until.max(from + 2.0);
+        taken.push(Rangef::new(from, until.max(from + name.size().x + 6.0)));
+        painter.hline(from..=until, area.top(), Stroke::new(2.0, colors.quiet));
+        painter.galley(pos2(from + 2.0, area.top() + 2.0), name, Color32::PLACEHOLDER);
     }
 }
 

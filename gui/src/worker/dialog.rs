@@ -14,7 +14,7 @@ use crate::view::exchange::ImportRequest;
 pub fn pick(workers: &mut Workers, kind: Kind) {
     let dialog = rfd::AsyncFileDialog::new().set_title(match kind {
         Kind::Scenario => "Open a scenario",
-        Kind::Stack => "Open a stack configuration",
+        Kind::Stack => "Open a stack configuration or a script",
         Kind::Campaign => "Open a campaign",
         Kind::OtherSearch => "Choose the folder of another search",
         Kind::Compared => "Choose stack files or scripts",
@@ -28,7 +28,8 @@ pub fn pick(workers: &mut Workers, kind: Kind) {
     let import = |paths| Command::Import(ImportRequest::new(paths));
     match kind {
         Kind::Scenario | Kind::Stack | Kind::Campaign => {
-            let answer = dialog.add_filter("TOML", &["toml"]).pick_file();
+            let endings: &[&str] = if kind == Kind::Stack { &["toml", "rhai"] } else { &["toml"] };
+            let answer = dialog.add_filter("Files of HMS", endings).pick_file();
             ask(workers, answer, move |file| Command::Open(path(file)));
         }
         Kind::Results => {

@@ -41,8 +41,9 @@ pub enum News {
     Invalid(InputError),
     /// The campaign in this file begins.
     Began(PathBuf),
-    /// The number of its runs or searches that have ended, and their total.
-    Progress([usize; 2]),
+    /// The number of its runs or searches that have ended, and their total; and the seconds that are
+    /// left at the pace so far.
+    Progress([usize; 2], Option<f64>),
     /// Its folder was read.
     Read(Results),
 }
@@ -57,6 +58,11 @@ pub(super) fn read(desk: &Desk, folder: &Path) {
 
 fn tell(desk: &Desk, news: News) {
     desk.report(Report::Experiment(desk.job, news));
+}
+
+/// The time for the `missing` runs, at the pace of those that have `ended` since they `started`.
+fn seconds_left(started: Instant, ended: usize, missing: usize) -> Option<f64> {
+    (ended > 0).then(|| started.elapsed().as_secs_f64() * missing as f64 / ended as f64)
 }
 
 fn results(folder: &Path) -> Result<Results, Box<dyn Error>> {
@@ -156,10 +162,15 @@ impl Job<'_> {
 
     fn sweep_in(&self, campaign: &Campaign, folder: &Path) -> Result<sweep::Outcome, sweep::Error> {
         let done = AtomicUsize::new(0);
+        let kept = AtomicUsize::new(0);
+        let started = Instant::now();
         let next_look = Mutex::new(Instant::now());
         let watch = |event: sweep::Event<'_>| {
             match event {
-                sweep::Event::Started { finished, .. } => done.store(finished, Ordering::Relaxed),
+                sweep::Event::Started { finished, .. } => {
+                    done.store(finished, Ordering::Relaxed);
+                    kept.store(finished, Ordering::Relaxed);
+                }
                 sweep::Event::RunEnded => _ = done.fetch_add(1, Ordering::Relaxed),
                 sweep::Event::Advanced(_) => {}
                 _ => return,
@@ -168,10 +179,12 @@ impl Job<'_> {
             if let Ok(mut next_look) = next_look.try_lock()
                 && *next_look <= began
             {
-                tell(
-                    self.desk,
-                    News::Progress([done.load(Ordering::Relaxed), campaign.run_count()]),
-                );
+                let [done, kept] = [&done, &kept].map(|count| count.load(Ordering::Relaxed));
+                let all = campaign.run_count();
+                let left =
+                    seconds_left(started, done.saturating_sub(kept), all.saturating_sub(done));
+                tell(self.desk, News::Progress([done, all], left));
+
                 let cost = cpu_time::ThreadTime::now();
                 // The sweep itself reports a damaged folder.
                 if let Ok(results) = results(folder) {
@@ -202,8 +215,12 @@ impl Job<'_> {
         let start = if plan.is_in(&folder) { evolve::Start::Resume } else { evolve::Start::Auto };
         let options = evolve::Options { out: Some(folder.clone()), start, ..Default::default() };
         let done = AtomicUsize::new(0);
-        let count =
-            || tell(self.desk, News::Progress([done.fetch_add(1, Ordering::Relaxed), searches]));
+        let started = Instant::now();
+        let count = || {
+            let done = done.fetch_add(1, Ordering::Relaxed);
+            let left = seconds_left(started, done, searches.saturating_sub(done));
+            tell(self.desk, News::Progress([done, searches], left));
+        };
         count();
         scenario::compare_algorithms(&plan, &options, &count, &|| self.desk.control.stops())?;
         read(self.desk, &folder);

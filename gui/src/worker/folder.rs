@@ -29,6 +29,25 @@ pub fn holds_results(folder: &Path) -> bool {
         || Table::ALL.iter().any(|table| folder.join(table.file()).exists())
 }
 
+/// The start page has room for about so many folders.
+const FOLDERS_MAX: usize = 12;
+
+/// Lists the newest folders of runs, sweeps and searches within `parent`.
+pub fn list_results(desk: &Desk, parent: &Path) {
+    let entries = fs::read_dir(parent).into_iter().flatten().flatten();
+    // `latest` is a link to one of the others.
+    let mut folders: Vec<_> =
+        entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir())).collect();
+    folders.sort_by_cached_key(|entry| {
+        std::cmp::Reverse(entry.metadata().and_then(|folder| folder.modified()).ok())
+    });
+
+    let paths = folders.iter().filter_map(|entry| std::path::absolute(entry.path()).ok());
+    desk.report(Report::Folders(
+        paths.filter(|path| holds_results(path)).take(FOLDERS_MAX).collect(),
+    ));
+}
+
 /// Opens a results folder, or the folder of which the manifest was given.
 pub fn open(desk: &Desk, id: RunId, path: &Path) {
     let folder = if path.file_name().is_some_and(|name| name == MANIFEST) {

@@ -7,6 +7,7 @@ mod experiment;
 mod folder;
 mod metrics;
 mod optimize;
+mod policy;
 mod travel;
 mod trial;
 
@@ -25,11 +26,13 @@ pub use dialog::{pick, save_as};
 pub use exchange::{export, fix, import, review};
 pub use experiment::{IfLong, News, experiment};
 pub use folder::{
-    holds_results, keep, look_near, measure, open, replace, write_file, write_sheet, write_table,
+    holds_results, keep, list_results, look_near, measure, open, replace, write_file, write_sheet,
+    write_table,
 };
 use hms_inputs::InputError;
 use hms_study::presets::Preset;
 pub use optimize::{Task, optimize, plan, read_other};
+pub use policy::{FileWatch, PolicyRequest, ScriptMistake, compare_policy};
 pub use travel::{Ask, Branch, Travel, restore};
 pub use trial::{Request, TRAVELS_MAX, check, run};
 
@@ -40,6 +43,7 @@ use crate::view::exchange::{ExportRequest, Imported};
 use crate::view::live::Live;
 use crate::view::metrics::QueryResult;
 use crate::view::optimization::{Optimization, Plan, Progress};
+use crate::view::policy::PolicyRuns;
 use crate::view::risks::Fixed;
 use crate::view::run::{Moment, RunView};
 use crate::view::{RunId, Scorecard};
@@ -74,6 +78,12 @@ pub enum Report {
     Experiment(u64, News),
     /// A search was read, to be drawn behind the shown one.
     OtherSearch(Arc<Optimization>),
+    /// This job has run another seed of the user's script, or found a mistake.
+    Policy(u64, Result<Arc<PolicyRuns>, ScriptMistake>),
+    /// The file of that script may have changed.
+    ScriptChanged,
+    /// The folders among the results were listed.
+    Folders(Vec<PathBuf>),
     /// This job has judged remedies.
     Fixed(u64, Box<Fixed>),
     /// Configurations for comparison were read, and scenarios and campaigns were found.
@@ -241,12 +251,7 @@ impl Workers {
     ) -> u64 {
         self.next += 1;
         let job = self.next;
-        let desk = Desk {
-            job,
-            control: Arc::default(),
-            sender: self.sender.clone(),
-            waker: Arc::clone(&self.waker),
-        };
+        let desk = self.desk(job);
         self.controls.insert(job, Arc::clone(&desk.control));
         self.set_speed(job, speed);
         let body = {
@@ -270,6 +275,12 @@ impl Workers {
             desk.report(Report::Done(job));
         }
         job
+    }
+
+    /// A desk from which a thread can report. Jobs count from 1, so 0 is for a thread that is none.
+    pub fn desk(&self, job: u64) -> Desk {
+        let waker = Arc::clone(&self.waker);
+        Desk { job, control: Arc::default(), sender: self.sender.clone(), waker }
     }
 
     /// Everything that was reported since the last time.

@@ -1,6 +1,6 @@
 //! Runs trials and reports their progress.
 
-use std::path::Path;
+use std::path::PathBuf;
 use std::thread;
 use std::time::{Duration as Wall, Instant as WallInstant};
 
@@ -37,11 +37,19 @@ const PIECE: Wall = Wall::from_millis(30);
 /// The window gets reports at most this often.
 const SHOW_EVERY: Wall = Wall::from_millis(60);
 
-/// Checks a draft.
-pub fn check(desk: &Desk, revision: u64, texts: Texts, folder: &Path, seed: u64, full: bool) {
+/// Checks a draft. `folders` are those of its scenario and its stack.
+pub fn check(
+    desk: &Desk,
+    revision: u64,
+    texts: Texts,
+    folders: &[PathBuf; 2],
+    seed: u64,
+    full: bool,
+) {
     let detail = if full { Detail::Full } else { Detail::Changes };
     let result = if texts.files.is_empty() {
-        Inputs::from_edited(&texts.scenario, &texts.stack, folder, Seed(seed), detail)
+        let scenario = (texts.scenario.as_str(), folders[0].as_path());
+        Inputs::from_edited_in(scenario, (&texts.stack, &folders[1]), Seed(seed), detail)
     } else {
         Inputs::from_texts(texts, Seed(seed), detail)
     };

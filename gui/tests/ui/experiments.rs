@@ -5,7 +5,7 @@ use std::path::Path;
 
 use crate::app::Options;
 use crate::command::{Command, Draft};
-use crate::view::experiment::{CampaignFiles, Compared, Design, Varied};
+use crate::view::experiment::{CampaignFiles, Compared, Design, STUDIES, Varied};
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
 use hms_inputs::{Inputs, Paths};
@@ -194,4 +194,42 @@ fn the_first_form_of_every_built_in_scenario_is_a_valid_campaign() {
         count += 1;
     }
     assert!(count >= 10);
+}
+
+#[test]
+fn a_study_of_the_manual_says_what_it_compares_before_it_runs() {
+    let (folder, mut bench) = form(|_| {});
+    click(&mut bench, STUDIES[0].1);
+    bench.get_by_label("no control, CoDel, DAGOR, built-in shedding");
+
+    for (name, _) in STUDIES {
+        let written = CampaignFiles::of_study(name).write(&folder.path().join(name)).unwrap();
+        let original = format!("../experiments/campaigns/{name}.toml");
+        let first_runs = |file: &Path| {
+            let configurations = campaign::load(file).unwrap().configurations;
+            let runs = configurations.iter().map(|configuration| configuration.inputs().run_id());
+            runs.map(str::to_owned).collect::<Vec<_>>()
+        };
+        assert_eq!(first_runs(&written), first_runs(Path::new(&original)), "{name}");
+    }
+}
+
+#[test]
+fn a_stack_that_never_suspects_has_no_time_to_suspect() {
+    let (_folder, mut bench) = form(|design| {
+        design.compared = Compared::Stacks(vec!["off".to_owned()]);
+        design.seeds = 2;
+    });
+    let crash = "\n[[fault]]\nkind = 'crash'\nat = '2s'\nfor = '2s'\ntarget = { node = 1 }\n";
+    bench.state_mut().want(Command::Edit(Draft::Scenario, format!("{SCENARIO}{crash}")));
+    settle(&mut bench);
+    click(&mut bench, "Run");
+
+    let charts = &bench.state().view.experiments.charts;
+    let chart = charts.iter().find(|plotted| plotted.chart.title.starts_with("Time to suspect"));
+    let is_plotted = |name: &str| {
+        let mut curves = chart.unwrap().chart.curves.iter().filter(|curve| curve.name == name);
+        curves.any(|curve| curve.points.iter().any(|[_, seconds]| seconds.is_finite()))
+    };
+    assert!(is_plotted("your settings") && !is_plotted("off"));
 }

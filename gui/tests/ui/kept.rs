@@ -3,9 +3,10 @@
 use crate::app::{App, Options};
 use crate::command::{Command, Draft};
 use crate::panels::Panel;
+use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
 
-use crate::ui::bench::{SCENARIO, bench, click, settle, window};
+use crate::ui::bench::{SCENARIO, bench, click, press, settle, window};
 
 #[test]
 fn what_was_arranged_and_edited_is_there_again_at_the_next_start() {
@@ -66,4 +67,26 @@ fn a_layout_with_a_panel_of_an_earlier_release_loses_no_edits() {
     click(&mut again, "Inspect");
     assert!(again.query_by_label("Launch").is_none());
     assert_eq!(again.state().view.drafts.scenario.text, SCENARIO);
+}
+
+#[test]
+fn the_start_page_offers_what_the_command_has_written_and_its_incidents_export_with_their_seed() {
+    let (folder, mut bench) = crate::ui::bench::new_user();
+    let seed = hms_machine::Seed(u64::MAX);
+    let inputs =
+        hms_inputs::Inputs::from_edited(SCENARIO, "", folder.path(), seed, Default::default());
+    let out = Some(folder.path().join("results/by-command"));
+    let options = hms_lab::run::Options { out, ..Default::default() };
+    hms_lab::run::run(&inputs.unwrap(), &options, &|_| {}, &|| false).unwrap();
+
+    settle(&mut bench);
+    for label in ["HMS", "by-command", "4 Export"] {
+        click(&mut bench, label);
+    }
+    press(&mut bench, Role::Button, "Save incidents of the run as CSV");
+
+    let table = std::fs::read_to_string(folder.path().join("incidents.csv")).unwrap();
+    let rows: Vec<&str> = table.lines().collect();
+    assert!(rows[0].ends_with(",seed,seed_text"), "{table}");
+    assert!(rows[1].contains("a replica dies") && rows[1].ends_with(&format!(",{0},{0}", seed.0)));
 }

@@ -25,6 +25,8 @@ mod parameters;
 mod paths;
 #[cfg(feature = "pictures")]
 mod pictures;
+mod policy;
+mod quorum;
 mod recovery;
 mod replay;
 mod risks;

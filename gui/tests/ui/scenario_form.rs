@@ -4,7 +4,8 @@ use egui::accesskit::Role;
 use egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
 
-use crate::ui::bench::{click, model_tab, until};
+use crate::command::{Command, Draft};
+use crate::ui::bench::{ANIMATION, click, model_tab, press, settle, until};
 
 #[test]
 fn a_service_gets_other_replicas_by_typing_a_number() {
@@ -65,4 +66,23 @@ fn tab_leaves_the_editor_and_writes_nothing() {
     bench.run_steps(3);
     assert!(!bench.get_by_label("Text of the scenario").is_focused());
     assert_eq!(bench.state().view.drafts.scenario.text, before);
+}
+
+#[test]
+fn a_rate_replaces_the_time_of_a_fault_and_a_wrong_one_marks_its_field_in_place() {
+    let mut bench = model_tab("Scenario keys");
+    for label in ["a replica dies", "More settings"] {
+        click(&mut bench, label);
+        bench.run_steps(ANIMATION);
+    }
+    press(&mut bench, Role::Button, "every");
+    assert_eq!(bench.state().view.drafts.first_mistake(), None);
+
+    let place = bench.get_by_role_and_label(Role::TextInput, "every").rect();
+    let wrong =
+        bench.state().view.drafts.scenario.text.replace("every = \"10s\"", "every = 'often'");
+    bench.state_mut().want(Command::Edit(Draft::Scenario, wrong));
+    settle(&mut bench);
+    bench.get_by_label("every has a mistake");
+    assert_eq!(bench.get_by_role_and_label(Role::TextInput, "every").rect(), place);
 }

@@ -3,10 +3,10 @@
 
 use std::fmt::Write as _;
 
-use hms_machine::NodeId;
 use hms_machine::format::{clock, counted, grouped};
 use hms_scenario::model::Scenario;
 use hms_trial::checkers::changes::Changes;
+use hms_trial::checkers::quorum::QuorumLost;
 use hms_trial::{ObjectiveKind, Outcome};
 
 use super::View;
@@ -49,17 +49,7 @@ fn consensus(scenario: &Scenario, outcome: &Outcome) -> Vec<String> {
         ));
     }
     if let Some(lost) = &outcome.findings.quorum_lost {
-        let hosts = |nodes: &[NodeId]| {
-            let hosts = nodes.iter().filter_map(|node| scenario.cluster.hosts.get(node.index()));
-            hosts.map(|host| host.name.as_str()).collect::<Vec<_>>().join(", ")
-        };
-        warnings.push(format!(
-            "quorum was lost from {} to the end: the voters ({}) have no majority without \
-             {}.\n         No replica is moved until they return",
-            clock(lost.since),
-            hosts(&lost.voters),
-            hosts(&lost.unable)
-        ));
+        warnings.push(format!("{}.\n         {}", lost.text(scenario), QuorumLost::CONSEQUENCE));
     }
     warnings
 }

@@ -149,10 +149,23 @@ impl Inputs {
         seed: Seed,
         detail: Detail,
     ) -> Result<Inputs, InputError> {
+        Inputs::from_edited_in((scenario, folder), (stack, folder), seed, detail)
+    }
+
+    /// The same where each text has a folder of its own, to which its paths are relative.
+    ///
+    /// # Errors
+    /// [`InputError`].
+    pub fn from_edited_in(
+        (scenario, folder): (&str, &Path),
+        (stack, stack_folder): (&str, &Path),
+        seed: Seed,
+        detail: Detail,
+    ) -> Result<Inputs, InputError> {
         let document = parse(EDITED_SCENARIO, scenario, &|name| side_file(folder, name))?;
         let stack = StackText {
             name: EDITED_STACK.to_owned(),
-            ..stack_text_at(&folder.join(EDITED_STACK), stack.to_owned())
+            ..stack_text_at(&stack_folder.join(EDITED_STACK), stack.to_owned())
         };
         let configuration = stack_for(&document.scenario, stack)?;
         Ok(Inputs::new(document, scenario.to_owned(), configuration, seed, detail))

@@ -10,12 +10,12 @@ use hms_study::presets::OFF;
 use hms_trial::DEFINITIONS;
 
 use crate::command::{Command, ExperimentAction as Action, Kind};
-use crate::pages::progress_bar;
+use crate::pages::{outline_ui, progress_bar};
 use crate::theme::{Colors, GAP};
 use crate::view::View;
 use crate::view::draft::{quoted, stack_names};
-use crate::view::experiment::{Compared, DETECTORS, Design, Results, Varied};
-use crate::view::optimization::Plan;
+use crate::view::experiment::{Compared, DETECTORS, Design, HASTE, Results, Varied};
+use crate::view::optimization::{Plan, rough_time};
 use crate::widgets::card::{button, labeled, primary, region, small, split_top, tick};
 
 /// The height of the cost and the buttons below it.
@@ -27,9 +27,8 @@ pub(super) fn ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut V
     ScrollArea::vertical().auto_shrink(false).show(&mut region(ui, fields, "fields"), |ui| {
         ui.spacing_mut().item_spacing.y = 5.0;
         ui.add_enabled_ui(state.job.is_none(), |ui| match (&state.opened, &state.design) {
-            (Some(path), _) => {
-                ui.heading("Campaign");
-                ui.label(path.file_name().unwrap_or_default().to_string_lossy());
+            (Some(_), _) => {
+                outline_ui(ui, &state.outline);
                 if ui.link("Experiment with the model instead").clicked() {
                     commands.push(Command::Experiment(Action::New));
                 }
@@ -109,7 +108,8 @@ fn varied_entries<T>(view: &View, typed: &str, wrap: fn(Varied) -> T) -> Vec<(St
     let other = typed
         .starts_with("scenario.")
         .then(|| Varied { path: typed.to_owned(), values: String::new() });
-    let all = view.experiments.choices.iter().cloned().chain(other);
+    let state = &view.experiments;
+    let all = state.script_choices.iter().chain(&state.choices).cloned().chain(other);
     all.map(|varied| (title_of(&varied), varied.path.clone(), wrap(varied))).collect()
 }
 
@@ -162,6 +162,7 @@ fn compare_ui(
 ) {
     let title = |compared: &Compared| match compared {
         Compared::Nothing => "Nothing".to_owned(),
+        Compared::Haste => "Your settings against haste".to_owned(),
         Compared::Detectors(_) => "Failure detectors".to_owned(),
         Compared::Stacks(_) => "Stacks and scripts".to_owned(),
         Compared::Algorithms(_) => "Search algorithms".to_owned(),
@@ -171,7 +172,9 @@ fn compare_ui(
         let has_detector =
             view.drafts.inputs.as_ref().is_some_and(|model| model.stack().health.enabled);
         let mut kinds = vec![Compared::Nothing];
-        kinds.extend(has_detector.then(Compared::detectors));
+        if has_detector {
+            kinds.extend([Compared::Haste, Compared::detectors()]);
+        }
         kinds.push(Compared::Stacks(vec![OFF.to_owned()]));
         kinds.push(Compared::Algorithms(["guided", "nsga2", "random"].map(str::to_owned).to_vec()));
         kinds
@@ -186,6 +189,11 @@ fn compare_ui(
     }
     match compared {
         Compared::Nothing => {}
+        Compared::Haste => {
+            for (key, value) in HASTE {
+                ui.label(small(format!("{}: {value}", titles::of_path(&format!("stack.{key}")))));
+            }
+        }
         Compared::Values(varied) => values_ui(ui, "Compared values", varied),
         Compared::Detectors(names) => ticks_ui(ui, names, &DETECTORS.map(|(name, ..)| name)),
         Compared::Algorithms(names) => ticks_ui(ui, names, &hms_search::algorithms(1)),
@@ -206,6 +214,12 @@ fn compare_ui(
                     .collect()
             };
             sources.extend(menu_ui(ui, "Add a stack", "Add a built-in stack", filter, entries));
+            if let Some(path) = view.drafts.script.path.as_ref()
+                && !sources.contains(&path.display().to_string())
+                && ui.link(format!("Add {}", view.drafts.script.name())).clicked()
+            {
+                commands.push(Command::Experiment(Action::Compare(vec![path.clone()])));
+            }
             if ui.link("Add stack files or scripts…").on_hover_text("Or drop them here.").clicked()
             {
                 commands.push(Command::Pick(Kind::Compared));
@@ -282,7 +296,8 @@ fn measure_ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut Vec<
 fn foot_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     let state = &view.experiments;
     if state.job.is_some() {
-        ui.add_space(GAP);
+        let left = state.seconds_left.map(|seconds| format!("about {} left", rough_time(seconds)));
+        ui.label(small(left.unwrap_or_default()));
         progress_bar(ui, state.progress[0] as f32 / state.progress[1].max(1) as f32);
         if ui.add(button("Stop")).on_hover_text("Finished runs are kept.").clicked() {
             commands.push(Command::Experiment(Action::Stop));
@@ -295,10 +310,10 @@ fn foot_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         .filter(|_| state.opened.is_none())
         .and_then(|design| design.runs().ok());
     let cost = runs.map(|runs| match view.plan.trial_time.filter(|_| state.waiting.is_none()) {
-        trial_time @ Some(_) => format!(
-            "{runs} runs. {}",
-            Plan { trials: runs as u64, trial_time, ..Plan::default() }.cost()
-        ),
+        trial_time @ Some(_) => {
+            let plan = Plan { trials: runs as u64, trial_time, ..Plan::default() };
+            plan.cost().replace(" trials", " runs")
+        }
         None => format!("{runs} runs"),
     });
     ui.label(small(cost.unwrap_or_default()));

@@ -14,7 +14,7 @@ use crate::command::{Command, ExperimentAction};
 use crate::figures::NOTHING;
 use crate::theme::{Colors, GAP, Size, bold, regular};
 use crate::view::View;
-use crate::view::experiment::{Experiments, Plotted, baseline_of, name_of, row_values};
+use crate::view::experiment::{Experiments, Plotted, STUDIES, baseline_of, name_of, row_values};
 use crate::view::optimization::rough_time;
 use crate::widgets::card::{button, card, columns, note, primary, region, split_left};
 use crate::widgets::estimates;
@@ -75,10 +75,14 @@ impl ExperimentsPage {
         } else if let Some((sweep, objective)) = state.sweep().zip(self.table.clone()) {
             self.table_ui(&mut card(ui, main, "table"), sweep, &objective, commands);
         } else if state.charts.is_empty() {
-            notice(ui, main).weak(
+            let mut middle = notice(ui, main);
+            middle.weak(
                 "The charts appear here. Everything that is compared meets the same \
                  seeds, and so the same faults and requests.",
             );
+            if state.job.is_none() && state.opened.is_none() {
+                studies_ui(&mut middle, commands);
+            }
         } else {
             self.charts_ui(&mut region(ui, main, "charts"), state, commands);
         }
@@ -243,7 +247,9 @@ impl ExperimentsPage {
                     }
                 });
                 row.col(|ui| _ = ui.label(runs.to_string()));
-                row.col(|ui| _ = ui.label(interval(objective, mean)));
+                let [censored] = row_values(sweep, objective, configuration, ["censored"]);
+                let bound = if censored > 0.0 { "at least " } else { "" };
+                row.col(|ui| _ = ui.label(format!("{bound}{}", interval(objective, mean))));
                 row.col(|ui| {
                     let Some(baseline) = baseline_of(sweep, objective, configuration) else {
                         ui.weak("baseline");
@@ -255,6 +261,16 @@ impl ExperimentsPage {
                 });
             });
         });
+    }
+}
+
+fn studies_ui(ui: &mut Ui, commands: &mut Vec<Command>) {
+    ui.add_space(GAP);
+    ui.heading("Or repeat a study of the manual");
+    for (name, question) in STUDIES {
+        if ui.link(question).clicked() {
+            commands.push(Command::Experiment(ExperimentAction::OpenStudy(name)));
+        }
     }
 }
 

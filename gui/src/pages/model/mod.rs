@@ -13,7 +13,7 @@ use super::{headline, notice, side_width};
 use crate::command::{Command, Draft};
 use crate::theme::GAP;
 use crate::view::View;
-use crate::view::draft::{Model, stack_names};
+use crate::view::draft::{Drafts, Model, stack_names};
 use crate::view::editing::Edit;
 use crate::view::exchange::{ImportRequest, Imported};
 use crate::view::graph::Selection;
@@ -113,17 +113,15 @@ impl ModelPage {
                 }
             });
         });
-        for (draft, editor) in
-            [(Draft::Scenario, &mut self.scenario), (Draft::Stack, &mut self.stack)]
-        {
-            if editor.problems_ui(ui, drafts.text(draft)) {
-                self.shown = Shown::Text(draft);
-            }
+        // Mistakes stand at the foot, so that the field which has caused one stays in its place.
+        if drafts.first_mistake().is_some() {
+            let foot = egui::Panel::bottom("mistakes").frame(egui::Frame::NONE).resizable(false);
+            foot.show(ui, |ui| self.mistakes_ui(ui, drafts));
         }
         match (shown, &drafts.model) {
             (Shown::Form(Draft::Stack), _) => self.stack_form.ui(ui, drafts, commands),
             (Shown::Form(Draft::Scenario), _) => {
-                self.scenario_form.ui(ui, &drafts.scenario.text, commands)
+                self.scenario_form.ui(ui, &drafts.scenario, commands)
             }
             (Shown::Text(Draft::Scenario), _) => {
                 self.scenario.draft_ui(ui, drafts, Draft::Scenario, commands)
@@ -140,7 +138,21 @@ impl ModelPage {
                 let clicked = self.camera.graph_ui(ui, ui.available_rect_before_wrap(), &picture);
                 commands.extend(clicked.map(Command::Select));
             }
-            (Shown::Graph, None) => {}
+            // A script has its editor in Simulate.
+            (Shown::Graph, None) | (Shown::Form(Draft::Script) | Shown::Text(Draft::Script), _) => {
+            }
+        }
+    }
+
+    /// A click on a mistake opens its text.
+    fn mistakes_ui(&mut self, ui: &mut Ui, drafts: &Drafts) {
+        ui.add_space(GAP / 2.0);
+        for (draft, editor) in
+            [(Draft::Scenario, &mut self.scenario), (Draft::Stack, &mut self.stack)]
+        {
+            if editor.problems_ui(ui, drafts.text(draft)) {
+                self.shown = Shown::Text(draft);
+            }
         }
     }
 

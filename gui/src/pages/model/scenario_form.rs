@@ -1,10 +1,16 @@
 //! The scenario as a form: services with their calls, loads, faults, run and cluster. Every change
 //! is written into the text.
 
-use egui::{CollapsingHeader, ComboBox, RichText, ScrollArea, TextEdit, Ui};
+use egui::accesskit::Role;
+use egui::{
+    CollapsingHeader, ComboBox, Response, RichText, ScrollArea, Sense, Stroke, StrokeKind,
+    TextEdit, Ui, WidgetInfo,
+};
+use hms_scenario::Problem;
 
 use crate::command::{Command, Draft};
-use crate::theme;
+use crate::theme::{self, Colors};
+use crate::view::draft::{DraftText, describe};
 use crate::view::scenario_form::{self, Entry, Field, Place, Section, edit};
 
 /// State of the form.
@@ -17,7 +23,8 @@ pub(super) struct ScenarioForm {
 }
 
 impl ScenarioForm {
-    pub(super) fn ui(&mut self, ui: &mut Ui, text: &str, commands: &mut Vec<Command>) {
+    pub(super) fn ui(&mut self, ui: &mut Ui, draft: &DraftText, commands: &mut Vec<Command>) {
+        let text = draft.text.as_str();
         if self.read.as_ref().is_none_or(|(known, _)| known != text) {
             self.read = Some((text.to_owned(), scenario_form::ScenarioForm::of(text)));
         }
@@ -43,7 +50,7 @@ impl ScenarioForm {
                     });
                 }
                 for entry in form.of_section(section) {
-                    entry_ui(ui, text, entry, typed, &mut changed);
+                    entry_ui(ui, draft, entry, typed, &mut changed);
                 }
                 ui.add_space(4.0);
             }
@@ -57,19 +64,29 @@ impl ScenarioForm {
 /// A table with its keys; `changed` receives the text after a change.
 fn entry_ui(
     ui: &mut Ui,
-    text: &str,
+    draft: &DraftText,
     entry: &Entry,
     typed: &mut Option<(Place, String, String)>,
     changed: &mut Option<String>,
 ) {
     let place = entry.place;
     let salt = (place.section.key(), place.index, place.operation, place.call);
-    CollapsingHeader::new(&entry.title).id_salt(salt).show(ui, |ui| {
+    let text = draft.text.as_str();
+    let path = place.path();
+
+    let mut title = RichText::new(&entry.title);
+    if problem_at(draft, &path).is_some() {
+        title = title.color(Colors::of(ui).bad);
+    }
+    CollapsingHeader::new(title).id_salt(salt).show(ui, |ui| {
         for field in &entry.fields {
-            ui.horizontal(|ui| field_ui(ui, text, place, field, typed, changed));
+            let row = ui.horizontal(|ui| field_ui(ui, text, place, field, typed, changed));
+            if let Some(problem) = problem_at(draft, &format!("{path}.{}", field.key)) {
+                mark_wrong(ui, &row.response, &field.key, problem);
+            }
         }
         for part in entry.operations.iter().chain(&entry.calls) {
-            entry_ui(ui, text, part, typed, changed);
+            entry_ui(ui, draft, part, typed, changed);
         }
         ui.horizontal_wrapped(|ui| {
             if !entry.missing.is_empty() {
@@ -92,6 +109,24 @@ fn entry_ui(
             }
         });
     });
+}
+
+/// The first mistake in the value at a path, or in a part of it.
+fn problem_at<'a>(draft: &'a DraftText, path: &str) -> Option<&'a Problem> {
+    draft.problems.iter().find(|problem| {
+        let rest = problem.path.strip_prefix(path);
+        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
+    })
+}
+
+/// Frames the row of a key. That takes no room, so nothing moves.
+fn mark_wrong(ui: &Ui, row: &Response, key: &str, problem: &Problem) {
+    let stroke = Stroke::new(1.5, Colors::of(ui).bad);
+    ui.painter().rect_stroke(row.rect.expand(1.5), 4.0, stroke, StrokeKind::Outside);
+
+    let mark = ui.interact(row.rect, row.id.with("mistake"), Sense::hover());
+    mark.widget_info(|| WidgetInfo::labeled(Role::Label, true, format!("{key} has a mistake")));
+    mark.on_hover_text(describe(problem));
 }
 
 fn field_ui(

@@ -40,7 +40,7 @@ pub(super) fn convergence_ui(
             commands.push(Command::ShowEvolution(true));
         }
         ui.menu_button(small("Overlay"), |ui| overlay_ui(ui, view, commands));
-        note(ui, "by trials, same seeds; 95 % band");
+        note(ui, "by trials; 95 % band");
     });
     let scatter = estimates::draw(ui, chart, &|value| up_text(value / charts.factor));
     let colors = Colors::of(ui);
@@ -121,7 +121,7 @@ pub(super) fn curve_ui(
     let Some(chart) = of_change.map(|position| &charts.curves[position]) else {
         return title(ui, "Why this value", "the selected change has no curve");
     };
-    title(ui, "Why this value", &chart.across);
+    title(ui, "Why this value", &format!("{}, with the other changes made", chart.across));
     let (_, up_text) = axis(&optimization.search, &charts.column);
     let scatter = estimates::draw(ui, chart, &|value| up_text(value / charts.factor));
     let response = scatter.response.on_hover_text(format!("{}\n{}", chart.title, chart.subtitle));

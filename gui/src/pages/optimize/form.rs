@@ -5,7 +5,7 @@ use hms_search::{Objective, Request, algorithms};
 use hms_settings::Group;
 
 use crate::command::{Command, Kind};
-use crate::pages::progress_bar;
+use crate::pages::{outline_ui, progress_bar};
 use crate::theme::GAP;
 use crate::view::View;
 use crate::view::optimization::{Plan, label};
@@ -141,11 +141,12 @@ fn trials_ui(ui: &mut Ui, old: u64) -> Option<u64> {
 
 /// Replaces the form for a campaign, whose file makes these choices.
 fn campaign_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
-    ui.heading("Campaign");
-    let folder = view.search.as_ref().map(|search| &search.folder);
-    let path = view.study.as_ref().map(|study| &study.campaign).or(folder);
-    ui.label(path.and_then(|path| path.file_name()).unwrap_or_default().to_string_lossy());
-    ui.weak("Its file states the objectives, genes, algorithm and budget.");
+    if view.study.is_some() {
+        outline_ui(ui, &view.study_outline);
+    } else if let Some(search) = &view.search {
+        ui.heading("Campaign");
+        ui.label(search.folder.file_name().unwrap_or_default().to_string_lossy());
+    }
     if let Some(search) = &view.search {
         ui.add_space(GAP / 2.0);
         ui.heading("Objectives and constraints");

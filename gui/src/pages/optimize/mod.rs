@@ -40,6 +40,8 @@ pub(super) struct OptimizePage {
     change: usize,
     /// The title of the table in front.
     tab: &'static str,
+    /// Whether the charts of recovery fill the middle row. Otherwise the first table stands there.
+    has_recovery: bool,
 }
 
 impl OptimizePage {
@@ -130,7 +132,14 @@ impl OptimizePage {
             );
         }
         let mut tables = outcome.tables.as_slice();
-        if let Some(free) = recovery::ui(ui, height - first - last - 2.0 * GAP, search, commands)
+        // A table in front also gets the room of the recovery, so that its rows are seen together.
+        let covers_recovery =
+            self.has_recovery && tables.iter().any(|table| table.title == self.tab);
+        let last = if covers_recovery { height - first - GAP } else { last };
+        let middle = height - first - last - 2.0 * GAP;
+        let free = if covers_recovery { None } else { recovery::ui(ui, middle, search, commands) };
+        self.has_recovery = free.is_none();
+        if let Some(free) = free
             && let Some(table) = tables.split_off_first()
         {
             let mut card = card(ui, free, "figures");

@@ -129,7 +129,8 @@ fn distribution_ui(
 fn phases_ui(ui: &mut Ui, recovery: &Recovery, commands: &mut Vec<Command>) {
     let sides = [&recovery.baseline, &recovery.optimized];
     let colors = Colors::of(ui);
-    let phases = [("detect", theme::BELIEF), ("decide", Colors::PRIMARY), ("start", colors.quiet)];
+    let phases =
+        [("diagnose", theme::BELIEF), ("decide", Colors::PRIMARY), ("start", colors.quiet)];
     ui.horizontal(|ui| {
         ui.heading("Where the time goes");
         ui.with_layout(Layout::right_to_left(Align::Center), |ui| {

@@ -4,6 +4,7 @@ mod fault;
 mod figures;
 mod hosts;
 mod learning;
+mod policy;
 
 use egui::{
     Align, ComboBox, DragValue, Label, Layout, Rect, RichText, ScrollArea, Ui, UiBuilder, vec2,
@@ -11,7 +12,7 @@ use egui::{
 
 use super::risks::RisksView;
 use super::settings::{ANOTHER_EPISODE, Settings, episode_sentence, inject_menu, start_of_fault};
-use super::{headline, notice, side_width};
+use super::{headline, notice, side_width, warn};
 use crate::command::Command;
 use crate::panels::{StateCache, injection_ui, without_healing_ui};
 use crate::theme::{Colors, GAP, Size, bold};
@@ -40,6 +41,7 @@ pub(super) struct SimulatePage {
     state: StateCache,
     settings: Settings,
     risks: RisksView,
+    policy: policy::PolicyView,
 }
 
 impl SimulatePage {
@@ -48,6 +50,9 @@ impl SimulatePage {
             return self
                 .risks
                 .ui(ui, area, view, commands, |ui, commands| tabs_ui(ui, view, commands));
+        }
+        if view.tab == Tab::Policy {
+            return self.policy.ui(ui, area, view, commands);
         }
         if let Some(live) =
             view.live.as_ref().filter(|_| view.tab == Tab::Hosts || view.run().is_none())
@@ -59,6 +64,7 @@ impl SimulatePage {
             return self.fault.ui(ui, area, run, view, commands);
         }
         let area = headline(ui, area, view.sentence().unwrap_or_default());
+        let area = warn_of_quorum(ui, area, run);
         if view.tab == Tab::Figures {
             let mut card = card(ui, area, "figures");
             card.horizontal(|ui| tabs_ui(ui, view, commands));
@@ -192,6 +198,11 @@ impl SimulatePage {
             }
         });
     }
+}
+
+/// Warns as the command does if a run has lost its quorum, and returns the rest of the area.
+fn warn_of_quorum(ui: &mut Ui, area: Rect, run: &RunView) -> Rect {
+    warn(ui, area, run.chronicle.lost_quorum.as_deref().as_slice())
 }
 
 /// Where the map, the side and the charts stand.

@@ -20,6 +20,11 @@ pub const DETECTORS: [(&str, &str, &str); 4] = [
     ("Chen", "heartbeat", "chen"),
 ];
 
+/// The settings of a stack that acts at the first sign of a fault. They repair a lasting fault sooner,
+/// and turn one that would have passed into a restart. Chosen by hand.
+pub const HASTE: [(&str, &str); 3] =
+    [("health.pause", "100ms"), ("placement.patience", "50ms"), ("supervisor.start_patience", "0")];
+
 /// A value of the scenario or a setting, with the values to try.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Varied {
@@ -34,6 +39,8 @@ pub struct Varied {
 pub enum Compared {
     /// Only the model.
     Nothing,
+    /// The model's settings, and the same with [`HASTE`].
+    Haste,
     /// Some of the [`DETECTORS`].
     Detectors(Vec<String>),
     /// The model's settings, and these built-in stacks, stack files and scripts.
@@ -67,10 +74,10 @@ impl Compared {
 }
 
 impl Design {
-    /// A first experiment: the first of some `choices`, and detectors if the model has one.
+    /// A first experiment: the first of some `choices`, and haste if the model can heal itself.
     pub fn first(model: &Inputs, choices: &[Varied]) -> Design {
         let compared =
-            if model.stack().health.enabled { Compared::detectors() } else { Compared::Nothing };
+            if model.stack().health.enabled { Compared::Haste } else { Compared::Nothing };
         Design {
             varied: choices.first().cloned(),
             compared,
@@ -92,6 +99,7 @@ impl Design {
     pub fn runs(&self) -> Result<usize, String> {
         let lines = match &self.compared {
             Compared::Nothing => 1,
+            Compared::Haste => 2,
             Compared::Detectors(names) if names.is_empty() => {
                 return Err("Tick a detector.".to_owned());
             }
@@ -120,7 +128,7 @@ impl Design {
 }
 
 impl Varied {
-    /// What a model offers, each with values to begin with: its pauses, loads, other faults and
+    /// What a model offers, each with values to begin with: its pauses and stalls, loads, other faults and
     /// services, and then the settings that have an effect, the common ones first.
     pub fn choices(model: &Inputs) -> Vec<Varied> {
         let scenario = model.stated_scenario();
@@ -154,6 +162,10 @@ impl Varied {
                 Some("pause") => {
                     choices.insert(0, varied("fault", position, "for", "0.2 s to 2.2 s, 6 values"))
                 }
+                // The range covers the start-up time, at which waiting stops to pay.
+                Some("hang") => {
+                    choices.insert(0, varied("fault", position, "for", "0.2 s to 3.4 s, 9 values"))
+                }
                 _ => choices.push(varied("fault", position, "for", "1 s, 2 s, 5 s, 10 s")),
             }
         }
@@ -172,12 +184,34 @@ impl Varied {
         });
         let mut fields = Form::of(model.stack()).fields;
         fields.retain(|field| field.idle.is_none());
-        fields.sort_by_key(|field| !COMMON.contains(&field.tunable.name));
-        choices.extend(fields.iter().map(|field| Varied {
-            path: format!("stack.{}", field.tunable.name),
-            values: around(field),
-        }));
+        fields.sort_by_key(|field| {
+            (field.component() != "script", !COMMON.contains(&field.tunable.name))
+        });
+        choices.extend(fields.iter().map(Varied::of_setting));
         choices
+    }
+
+    /// The parameters of the scripts among some compared files. Those that cannot be read have none,
+    /// and running the experiment says why.
+    pub fn of_scripts(sources: &[String]) -> Vec<Varied> {
+        let scripts = sources.iter().filter(|source| source.ends_with(hms_trial::SCRIPT_ENDING));
+        let stacks = scripts.filter_map(|path| {
+            let stack = format!("script.file = {}", toml_edit::Value::from(path));
+            hms_inputs::input_files::parse_stack("settings.toml", &stack).ok()
+        });
+
+        let fields = stacks.flat_map(|stack| Form::of(&stack).fields);
+        let mut choices: Vec<Varied> = fields
+            .filter(|field| field.component() == "script")
+            .map(|field| Varied::of_setting(&field))
+            .collect();
+        choices.sort_by(|first, second| first.path.cmp(&second.path));
+        choices.dedup_by(|first, second| first.path == second.path);
+        choices
+    }
+
+    fn of_setting(field: &crate::view::form::Field) -> Varied {
+        Varied { path: format!("stack.{}", field.tunable.name), values: around(field) }
     }
 
     /// Its values as a campaign has them.

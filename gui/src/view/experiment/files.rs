@@ -5,12 +5,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use hms_inputs::Inputs;
+use hms_inputs::built_in::FILES;
 use hms_inputs::text_files::read_text;
 use hms_search::{Objective, SearchPlan};
 use toml_edit::visit_mut::VisitMut;
 use toml_edit::{Array, ArrayOfTables, DocumentMut, Formatted, InlineTable, Table, table, value};
 
-use super::design::{Compared, DETECTORS, Design};
+use super::design::{Compared, DETECTORS, Design, HASTE};
 use crate::view::draft::stack_names;
 
 const CAMPAIGN: &str = "campaign.toml";
@@ -72,6 +73,21 @@ impl CampaignFiles {
         Ok(made)
     }
 
+    /// A built-in campaign, with the scripts that it names beside it.
+    pub fn of_study(name: &str) -> CampaignFiles {
+        const SCRIPTS: &str = "../scripts/";
+        let path = format!("experiments/campaigns/{name}.toml");
+        let campaign = FILES.iter().find(|(known, _)| *known == path).map_or("", |(_, text)| text);
+
+        let scripts = FILES.iter().filter_map(|(path, text)| {
+            let file = path.strip_prefix("experiments/scripts/")?;
+            campaign.contains(&format!("{SCRIPTS}{file}")).then(|| (file.into(), (*text).into()))
+        });
+        let mut files: Vec<(String, String)> = scripts.collect();
+        files.push((CAMPAIGN.to_owned(), campaign.replace(SCRIPTS, "")));
+        CampaignFiles { name: name.to_owned(), files }
+    }
+
     /// Returns the name of its file.
     fn add_scenario(&mut self, model: &Inputs) -> Result<&'static str, String> {
         const SCENARIO: &str = "scenario.toml";
@@ -99,6 +115,14 @@ impl CampaignFiles {
 
     fn add_variants(&mut self, compared: &Compared) -> Result<ArrayOfTables, String> {
         let mut variants = ArrayOfTables::new();
+        if *compared == Compared::Haste {
+            let typed =
+                |text: &str| text.parse::<toml_edit::Value>().unwrap_or_else(|_| text.into());
+            let set: InlineTable =
+                HASTE.iter().map(|(key, text)| (format!("stack.{key}"), typed(text))).collect();
+            variants.push(Table::from_iter([("name", "your settings")]));
+            variants.push(Table::from_iter([("name", value("haste")), ("set", value(set))]));
+        }
         if let Compared::Detectors(names) = compared {
             for (name, mode, detector) in
                 DETECTORS.into_iter().filter(|(name, ..)| names.iter().any(|ticked| ticked == name))

@@ -14,9 +14,17 @@ use hms_search::Objective;
 use hms_study::campaign::Snapshot;
 use hms_trial::ObjectiveKind;
 
-pub use self::design::{Compared, DETECTORS, Design, Varied};
+pub use self::design::{Compared, DETECTORS, Design, HASTE, Varied};
 pub use self::files::CampaignFiles;
-pub use self::rivals::baseline_of;
+pub use self::rivals::{baseline_of, rival_of};
+use super::campaign::Outline;
+
+/// The studies of the manual: the name of the built-in campaign, and its question.
+pub const STUDIES: [(&str, &str); 3] = [
+    ("admission", "Does admission control keep the goodput of an overloaded store?"),
+    ("balancers", "Which load balancer has the shortest tail of latency?"),
+    ("detectors", "What does each second of patience buy a failure detector?"),
+];
 
 /// The state of the page.
 #[derive(Default)]
@@ -25,10 +33,14 @@ pub struct Experiments {
     pub design: Option<Design>,
     /// What it can vary.
     pub choices: Vec<Varied>,
+    /// The same of the scripts that it compares.
+    pub script_choices: Vec<Varied>,
     /// The texts of the model that offers these.
     model: [String; 2],
     /// The campaign or folder that takes the place of the form.
     pub opened: Option<PathBuf>,
+    /// What that asks for.
+    pub outline: Outline,
     /// The file of the campaign that was opened or started last; none after a change of form or model.
     pub campaign: Option<PathBuf>,
     /// What is plotted.
@@ -37,6 +49,8 @@ pub struct Experiments {
     pub job: Option<u64>,
     /// Its runs or searches so far, and in all.
     pub progress: [usize; 2],
+    /// The time that the others will take, once some have ended.
+    pub seconds_left: Option<f64>,
     /// What waits for the user's consent, with the seconds that it would take.
     pub waiting: Option<(Work, f64)>,
     /// The results so far.
@@ -127,7 +141,11 @@ impl Experiments {
     pub fn forget_model(&mut self) {
         self.design = None;
         match self.job {
-            Some(_) => self.opened = self.opened.take().or(self.campaign.clone()),
+            Some(_) if self.opened.is_some() => {}
+            Some(_) => {
+                self.opened.clone_from(&self.campaign);
+                self.outline = self.opened.as_deref().map(Outline::read).unwrap_or_default();
+            }
             None => *self = Experiments::default(),
         }
     }
@@ -207,8 +225,13 @@ pub fn row_values<const N: usize>(
     })
 }
 
-/// The run of a configuration with the median value of an objective, or else its first.
-pub fn median_run(sweep: &Snapshot, configuration: usize, objective: &Objective) -> Inputs {
+/// The inputs of one run of a configuration. Equal replicates have equal seeds.
+pub fn run_of(sweep: &Snapshot, configuration: usize, replicate: usize) -> Inputs {
+    sweep.campaign.run(configuration * sweep.campaign.replicates as usize + replicate).inputs
+}
+
+/// The replicate of a configuration with the median value of an objective, or else its first.
+pub fn median_replicate(sweep: &Snapshot, configuration: usize, objective: &Objective) -> usize {
     let count = sweep.campaign.replicates as usize;
     let first = configuration * count;
     let place = hms_study::objectives::place(objective.column());
@@ -217,7 +240,7 @@ pub fn median_run(sweep: &Snapshot, configuration: usize, objective: &Objective)
             .filter_map(|run| Some((run, sweep.ends[run].as_ref()?.objectives()?[place?]?))),
     );
     runs.sort_by(|(_, first), (_, second)| first.total_cmp(second));
-    sweep.campaign.run(runs.get(runs.len() / 2).map_or(first, |(run, _)| *run)).inputs
+    runs.get(runs.len() / 2).map_or(0, |(run, _)| run - first)
 }
 
 /// The configurations with the lowest and the highest mean.

@@ -25,6 +25,13 @@ pub fn baseline_of(sweep: &Snapshot, objective: &Objective, configuration: usize
     baseline.is_finite().then_some(baseline as usize)
 }
 
+/// The configuration to show beside another: its baseline, or for a baseline the first of its rivals.
+pub fn rival_of(sweep: &Snapshot, objective: &Objective, configuration: usize) -> Option<usize> {
+    let mut all = 0..sweep.campaign.configurations.len();
+    baseline_of(sweep, objective, configuration)
+        .or_else(|| all.find(|other| baseline_of(sweep, objective, *other) == Some(configuration)))
+}
+
 /// `None` if the sweep has no rivals: it only varies one value, or has measured no difference.
 pub(super) fn sentence(sweep: &Snapshot, objective: &Objective) -> Option<String> {
     let factors = &sweep.layout.factors;

@@ -1,5 +1,7 @@
 //! A run in words: one sentence for the whole, and a caption for each fault.
 
+use std::collections::BTreeSet;
+
 use hms_inspect::session::{Chronicle, Episode};
 use hms_machine::format::{counted, grouped};
 use hms_machine::{Duration, Instant};
@@ -7,7 +9,7 @@ use hms_results::plots::Interval;
 use hms_scenario::model::{Arrivals, FaultKind, PartitionShape};
 use hms_search::{percent, time_text};
 use hms_sim::faults::Victims;
-use hms_trial::{ObjectiveKind, fault_label};
+use hms_trial::{ObjectiveKind, TraceKind, fault_label};
 
 use super::{Push, RunView, node_name};
 
@@ -213,10 +215,27 @@ fn amplification<'a>(
 /// When a fault ended: as scheduled, or earlier for a hang that a restart has ended. Tables of
 /// incidents up to 0.5 have the beginning of a hang as its end.
 fn end_of(chronicle: &Chronicle, episode: &Episode) -> Option<Instant> {
+    if episode.kind == "crash" {
+        return back_up(chronicle, episode);
+    }
+
     let scheduled =
         chronicle.schedule.faults.get(episode.fault.index()).and_then(|fault| fault.end);
     let is_restarted = episode.kind == "hang" && episode.rungs.is_some();
     scheduled.into_iter().chain(episode.recovered.filter(|_| is_restarted)).min()
+}
+
+/// When the last host of a crash was up again. That is later than the scheduled end, since a host
+/// has to boot, and another fault may keep it down.
+fn back_up(chronicle: &Chronicle, episode: &Episode) -> Option<Instant> {
+    let trace = &chronicle.trace;
+    let mut down: BTreeSet<_> = episode.nodes.iter().collect();
+
+    let after = &trace[trace.partition_point(|row| row.at <= episode.start)..];
+    let last = after.iter().find(|row| {
+        matches!(&row.kind, TraceKind::NodeUp(node) if down.remove(node)) && down.is_empty()
+    });
+    last.map(|row| row.at)
 }
 
 fn with_detection(chronicle: &Chronicle, episode: &Episode) -> String {

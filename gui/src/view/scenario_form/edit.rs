@@ -98,7 +98,15 @@ pub fn add_key(text: &str, place: Place, key: &str) -> Option<String> {
     let schema = &definition(place, kind.as_deref())["properties"][key];
     let value = toml_of(&schema["default"]).unwrap_or_else(|| example(resolved(schema)));
     let typed = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    set(text, place, key, &typed)
+    let added = set(text, place, key, &typed)?;
+
+    // A fault has either a time or a rate, so the one replaces the other.
+    let excluded = match (place.section, key) {
+        (Section::Fault, "every") => "at",
+        (Section::Fault, "at") => "every",
+        _ => return Some(added),
+    };
+    remove_key(&added, place, excluded).or(Some(added))
 }
 
 /// A value of the right form for a key without a default.

@@ -91,31 +91,36 @@ pub(super) fn draw(
     painter.add(Shape::line(line.points.clone(), Stroke::new(width, color)));
 }
 
-/// Draws the labels, those of failing calls first, and leaves out any that would cover another.
+/// Draws the labels, those of failing calls first, and leaves out any that would cover another or
+/// the name of a service.
 pub(super) fn draw_labels(
     painter: &Painter,
     colors: &Colors,
     lines: &[Line],
     calls: &[CallStatus],
     frame: &Frame,
+    graph: &Graph,
 ) {
     let mut labelled: Vec<_> =
         lines.iter().zip(calls).filter(|(_, call)| call.label.is_some()).collect();
     labelled.sort_by_key(|(_, call)| std::cmp::Reverse(call.health));
     let gap = frame.pitch.x - frame.node.x;
-    let mut taken: Vec<Rect> = Vec::new();
+    let mut taken: Vec<Rect> =
+        graph.nodes.iter().map(|node| frame.rect(node.spot).shrink(6.0)).collect();
     for (line, call) in labelled {
         let whole = call.label.as_deref().unwrap_or_default();
         // Between nodes that stand close, a label has room only above them, or in short.
         let is_above = frame.pitch.y - frame.node.y > 40.0 && gap < 140.0;
         let short = whole.replace(" attempts per call", "×").replace("breaker ", "");
         let text = if is_above || gap >= 140.0 { whole } else { &short };
-        let lift = if is_above { frame.node.y / 2.0 + 13.0 } else { 17.0 };
-        let center = line.middle - vec2(0.0, lift);
-        let rect = Rect::from_center_size(center, vec2(7.0 * text.len() as f32 + 14.0, 20.0));
-        if taken.iter().all(|other| !other.intersects(rect)) {
+        let above = frame.node.y / 2.0 + 13.0;
+        let size = vec2(7.0 * text.len() as f32 + 14.0, 20.0);
+        let lifts = [if is_above { above } else { 17.0 }, -17.0, above, -above];
+        let mut places =
+            lifts.iter().map(|lift| Rect::from_center_size(line.middle - vec2(0.0, *lift), size));
+        if let Some(rect) = places.find(|rect| taken.iter().all(|other| !other.intersects(*rect))) {
             let color = if call.health == Health::Failing { colors.bad } else { colors.warn };
-            pill(painter, colors, center, text, color);
+            pill(painter, colors, rect.center(), text, color);
             taken.push(rect);
         }
     }

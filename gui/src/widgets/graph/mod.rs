@@ -186,7 +186,7 @@ impl Camera {
                 clicked = Some(Some(part));
             }
         }
-        call::draw_labels(ui.painter(), colors, &lines, &status.calls, &frame);
+        call::draw_labels(ui.painter(), colors, &lines, &status.calls, &frame, graph);
         self.buttons(&mut ui, area);
         clicked
     }

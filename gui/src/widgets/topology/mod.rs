@@ -318,15 +318,13 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
         }
     }
     for (from, to) in moves(picture.truth) {
-        if let Some(from) = center(from)
-            && let Some(to) = center(to)
-        {
-            let below_names = vec2(0.0, 0.7 * most);
-            arrow(
-                &painter,
-                bend(from + below_names, to + below_names, 0.2 * most),
-                Stroke::new(2.2, Colors::of(ui).accent),
-            );
+        // Names stand at the left of a host, so the arrow keeps to its lower right.
+        let beside_names = |node: NodeId| {
+            let free = host::free(seats.iter().find(|seat| seat.node == node)?.rect);
+            Some(free.lerp_inside([0.93, 0.85]))
+        };
+        if let Some((from, to)) = beside_names(from).zip(beside_names(to)) {
+            arrow(&painter, bend(from, to, 0.1 * most), Stroke::new(2.2, Colors::of(ui).accent));
         }
     }
     let suspected = BTreeSet::from_iter(picture.truth.suspicions.iter().map(|(_, node, _)| *node));

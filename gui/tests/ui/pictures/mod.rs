@@ -30,6 +30,11 @@ fn picture(bench: &mut Bench, name: &str) {
     // Times that the run took differ from machine to machine.
     bench.state_mut().view.messages.clear();
     bench.remove_cursor();
+    // A recording leaves the light theme on.
+    bench.step();
+    if !bench.ctx.global_style().visuals.dark_mode {
+        bench.state_mut().want(Command::ToggleTheme);
+    }
     for name in [name.to_owned(), format!("{name}_light")] {
         bench.run_steps(3);
         bench.snapshot_options(

@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
-use crate::command::Command;
+use crate::app::App;
+use crate::command::{Command, Draft};
 use egui::vec2;
 use egui_kittest::kittest::Queryable;
 
 use super::picture;
-use crate::ui::bench::{Bench, click, new_user, settle};
+use crate::ui::bench::{Bench, click, new_user, settle, until};
 use crate::ui::experiments::names_of_curves;
 use crate::ui::imported::imported;
 use crate::ui::optimize::self_healing;
@@ -43,42 +44,85 @@ fn every_page_looks_like_its_picture() {
 #[ignore = "long, and needs Mesa's Vulkan renderer"]
 fn four_clicks_evolve_the_self_healing_cluster_and_explain_a_fault() {
     let (_folder, mut bench) = self_healing();
-    click(&mut bench, "Start optimization");
+    bench.get_by_label("Start optimization").click();
+    record_generations(&mut bench);
+    settle(&mut bench);
     bench.get_by_label_contains("the error rate from");
     // It differs from machine to machine.
     bench.state_mut().view.plan.trial_time = None;
     picture(&mut bench, "optimize");
     click(&mut bench, "Evolution");
     picture(&mut bench, "evolution");
+    record(&mut bench, "evolution-99");
     for link in ["Show the result", "Open one of: a host crashes"] {
         click(&mut bench, link);
     }
     bench.get_by_label_contains("A host crashes: users are served again after");
     picture(&mut bench, "one_fault");
 
-    // The frames of README's recording: see `gui/record`.
-    let Some(folder) = std::env::var_os("HMS_PICTURES") else { return };
-    bench.state_mut().want(Command::ToggleTheme);
     bench.get_by_label("Play").click_accesskit();
     for frame in 0..33 {
         bench.step();
-        bench
-            .render()
-            .unwrap()
-            .save(Path::new(&folder).join(format!("frame-{frame:02}.png")))
-            .unwrap();
+        record(&mut bench, &format!("fault-{frame:02}"));
+    }
+}
+
+/// Writes a frame of a recording into `HMS_PICTURES`, in the light theme: see `gui/record`.
+fn record(bench: &mut Bench, name: &str) {
+    let Some(folder) = std::env::var_os("HMS_PICTURES") else { return };
+    if bench.ctx.global_style().visuals.dark_mode {
+        bench.state_mut().want(Command::ToggleTheme);
+        bench.run_steps(3);
+    }
+    let file = Path::new(&folder).join(format!("{name}.png"));
+    bench.render().expect("it has a renderer").save(file).expect("the folder exists");
+}
+
+/// Records each generation of the search that has just been started.
+fn record_generations(bench: &mut Bench) {
+    let generation =
+        |app: &App| Some(app.view.optimization.as_ref()?.family.as_ref()?.evolution.generations);
+    bench.run_steps(2);
+    bench.remove_cursor();
+
+    let mut shown = None;
+    loop {
+        until(bench, "a generation", |app| generation(app) > shown || !app.is_busy());
+        if !bench.state().is_busy() {
+            return;
+        }
+        shown = generation(bench.state());
+        record(bench, &format!("evolution-{:02}", shown.unwrap_or(0)));
     }
 }
 
 #[test]
-#[ignore = "long, and needs Mesa's Vulkan renderer"]
-fn three_clicks_plot_a_comparison_of_detectors() {
+#[ignore = "needs Mesa's Vulkan renderer"]
+fn picture_of_a_policy() {
+    let (_folder, mut bench) = self_healing();
+    for label in ["2 Simulate", "Policy", "Failure detector"] {
+        click(&mut bench, label);
+    }
+
+    let hasty = bench.state().view.drafts.script.text.replace("\"500ms\"", "\"100ms\"");
+    bench.state_mut().want(Command::Edit(Draft::Script, hasty));
+    settle(&mut bench);
+    click(&mut bench, "Save and run");
+    compare_picture(&mut bench, "policy");
+}
+
+#[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
+fn three_clicks_show_where_haste_helps_and_where_it_hurts() {
     let (_folder, mut bench) = new_user();
     settle(&mut bench);
     for label in ["Self-healing", "Experiments", "Run"] {
         click(&mut bench, label);
     }
-    assert_eq!(names_of_curves(&bench), ["phi accrual", "timeout", "SWIM"]);
+    assert_eq!(names_of_curves(&bench), ["your settings", "haste"]);
+    for finding in ["haste is better than your settings", "haste is worse than your settings"] {
+        bench.get_by_label_contains(finding);
+    }
     bench.state_mut().view.plan.trial_time = None;
     picture(&mut bench, "experiments");
 }

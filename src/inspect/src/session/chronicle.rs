@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use hms_inputs::seeds::{SEED, SEED_TEXT};
 use hms_inputs::{InputError, Inputs};
 use hms_machine::{AgentId, Instant, NodeId, ServiceId};
 use hms_results::reasons::{self, NamedReason};
@@ -11,8 +12,9 @@ use hms_sim::cluster::topology::Topology;
 use hms_sim::faults::{FaultId, Schedule, Victims};
 use hms_sim::services::placement::Placement;
 use hms_sim::world::Traffic;
+use hms_trial::checkers::quorum::QuorumLost;
 use hms_trial::{DEFINITIONS, Definition, Objective, ObjectiveKind, Outcome, TraceRow};
-use polars::prelude::DataFrame;
+use polars::prelude::{Column, DataFrame};
 use thiserror::Error;
 
 /// A run and what is known of it. It is made once and never changed.
@@ -52,6 +54,8 @@ pub struct Chronicle {
     pub events: u64,
     /// The mechanism behind its outages, in a sentence. A stored run has none.
     pub why: Option<String>,
+    /// The loss of its quorum in words, if the run ended without one. A stored run has none.
+    pub lost_quorum: Option<String>,
     tables: Tables,
 }
 
@@ -149,6 +153,9 @@ impl Chronicle {
         let tables = Tables { incidents: table(Table::Incidents), series: table(Table::Series) };
         let picture = plots::Run::of(inputs, &outcome);
         let why = outcome.diagnosis(&inputs.trial().scenario).map(|diagnosis| diagnosis.sentence);
+        let lost_quorum = outcome.findings.quorum_lost.as_ref().map(|lost| {
+            format!("The {}. {}.", lost.text(inputs.scenario()), QuorumLost::CONSEQUENCE)
+        });
         let schedule = Arc::clone(&outcome.schedule);
         let rest = Rest {
             picture,
@@ -163,7 +170,7 @@ impl Chronicle {
             traffic.end_interval();
             Arc::from(traffic)
         });
-        Chronicle { traffic, why, ..Chronicle::new(inputs, schedule, &tables, rest) }
+        Chronicle { traffic, why, lost_quorum, ..Chronicle::new(inputs, schedule, &tables, rest) }
     }
 
     /// Reads it from the folder of a run. Every file is checked against the manifest.
@@ -210,6 +217,7 @@ impl Chronicle {
             columns: columns(&tables.series),
             traffic: None,
             why: None,
+            lost_quorum: None,
             tables: tables.clone(),
             hash,
             events,
@@ -225,6 +233,18 @@ impl Chronicle {
             Table::Series => Some(self.tables.series.clone()),
             _ => None,
         }
+    }
+
+    /// The incidents with the seed in each row, as a sweep has them, so that a row can be replayed
+    /// without the folder of its run.
+    pub fn incidents_with_seed(&self) -> DataFrame {
+        let incidents = &self.tables.incidents;
+        let seed = self.inputs.seed().0;
+        let seeds = [
+            Column::new(SEED.into(), vec![seed; incidents.height()]),
+            Column::new(SEED_TEXT.into(), vec![seed.to_string(); incidents.height()]),
+        ];
+        incidents.hstack(&seeds).expect("the columns are new, and as long as the others")
     }
 
     /// The end of the run.

@@ -3,6 +3,7 @@
 use hms_results::Columns;
 use hms_search::Objective;
 use hms_study::campaign::Layout;
+use hms_trial::ObjectiveKind;
 
 use super::titles;
 
@@ -38,8 +39,18 @@ impl Means {
         let names = table.text("objective")?;
         let rows = Vec::from_iter((0..names.len()).filter(|row| names[*row] == column));
 
+        // Without any suspicion, the time to suspect is only the length of the fault.
+        let never_suspects: Vec<bool> = (names.iter().zip(table.number("mean")?))
+            .filter(|_| column == ObjectiveKind::SuspicionMean.name())
+            .filter(|(name, _)| *name == ObjectiveKind::SuspicionCensored.name())
+            .map(|(_, unsuspected)| *unsuspected == 1.0)
+            .collect();
+
         let mean = |(configuration, row): (usize, &usize)| {
-            let cell = |name| table.number(name).map_or(f64::NAN, |values| values[*row]);
+            let is_void = never_suspects.get(configuration).is_some_and(|never| *never);
+            let cell = |name| {
+                table.number(name).filter(|_| !is_void).map_or(f64::NAN, |values| values[*row])
+            };
             let [value, low, high] = ["mean", "low", "high"].map(|name| factor * cell(name));
 
             // Student's interval does not know what is possible. Only a script's figure can be negative.

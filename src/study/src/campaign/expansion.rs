@@ -21,6 +21,7 @@ use hms_inputs::{Inputs, side_file};
 use hms_machine::Seed;
 use hms_scenario::Problem;
 use hms_scenario::model::Scenario;
+use hms_stack::script;
 use hms_trial::{Detail, StackText};
 
 use super::file::{self, Assignment, Parsed, SCENARIO, STACK};
@@ -70,8 +71,16 @@ pub(super) fn expand(
         });
         stacks_of_variants.push(source.transpose()?);
     }
+    let has_script = |source: &StackSource| {
+        source.read().is_ok_and(|files| files.configuration().script.is_some())
+    };
+    let mut of_variants = parsed.variants.iter().flat_map(|(_, assignments)| assignments);
+    let has_scripted_variant = stacks_of_variants.iter().flatten().any(has_script)
+        || of_variants.any(|assignment| assignment.path.strip_prefix(STACK) == Some(script::FILE));
+
     let mut expander = Expander {
         folder,
+        has_scripted_variant,
         stacks_of_variants: &stacks_of_variants,
         text,
         parsed,
@@ -183,6 +192,8 @@ struct Expander<'a> {
     /// That of the campaign's file.
     folder: &'a Path,
     stacks_of_variants: &'a [Option<StackSource>],
+    /// Whether any variant brings a script.
+    has_scripted_variant: bool,
     text: &'a str,
     parsed: &'a Parsed,
     stack: Option<StackSource>,
@@ -237,7 +248,23 @@ impl<'a> Expander<'a> {
         };
         let check = |text: &str| resolve(text).err().map_or_else(Vec::new, problems_of);
         let changed = Changed { file: &base.name, base: &base.text, prefix: STACK, check: &check };
-        let text = match apply(&base.text, &chosen.overrides(STACK)) {
+
+        // A rival without a script stays as it is along an axis of the script's parameters.
+        let mut overrides = chosen.overrides(STACK);
+        let is_of_script = |(key, _): &(String, String)| key.starts_with(script::PREFIX);
+        let is_on_axis = |(key, _): &(String, String)| {
+            let mut values = self.parsed.axes.iter().flatten();
+            values.any(|assignment| assignment.path.strip_prefix(STACK) == Some(key))
+        };
+        if self.has_scripted_variant
+            && overrides.iter().any(is_of_script)
+            && overrides.iter().all(|(key, _)| key != script::FILE)
+            && resolve(&base.text).is_ok_and(|stack| stack.script.is_none())
+        {
+            overrides.retain(|setting| !(is_of_script(setting) && is_on_axis(setting)));
+        }
+
+        let text = match apply(&base.text, &overrides) {
             Ok(text) => text,
             Err(problems) => {
                 self.blame(&chosen, &changed, problems)?;
@@ -492,10 +519,7 @@ fn problems_of(error: InputError) -> Vec<Problem> {
         // They are shown at the campaign's line, so they have to name their own.
         InputError::Wrong { file, problems, .. } if file.ends_with(hms_trial::SCRIPT_ENDING) => {
             let placed = |one: Problem| {
-                Problem::new(
-                    hms_stack::script::FILE,
-                    format!("{file}:{}: {}", one.line, one.message),
-                )
+                Problem::new(script::FILE, format!("{file}:{}: {}", one.line, one.message))
             };
             problems.into_iter().map(placed).collect()
         }

@@ -4,7 +4,9 @@
 //! have admitted it again. If no majority is left, there is no leader until hosts come back,
 //! however well services work without one.
 
+use hms_machine::format::clock;
 use hms_machine::{Instant, NodeId, Record};
+use hms_scenario::model::Scenario;
 use hms_sim::world::{TraceKind, TraceRow};
 
 /// The voters at the end of a run in which they lost their quorum.
@@ -16,6 +18,26 @@ pub struct QuorumLost {
     pub unable: Vec<NodeId>,
     /// Since when no node leads.
     pub since: Instant,
+}
+
+impl QuorumLost {
+    /// What follows from it, as a sentence without its full stop.
+    pub const CONSEQUENCE: &str = "No replica is moved until they return";
+
+    /// Since when, and for lack of which hosts, as a clause.
+    pub fn text(&self, scenario: &Scenario) -> String {
+        let names = |nodes: &[NodeId]| {
+            let hosts = nodes.iter().filter_map(|node| scenario.cluster.hosts.get(node.index()));
+            hosts.map(|host| host.name.as_str()).collect::<Vec<_>>().join(", ")
+        };
+
+        format!(
+            "quorum was lost from {} to the end: the voters ({}) have no majority without {}",
+            clock(self.since),
+            names(&self.voters),
+            names(&self.unable)
+        )
+    }
 }
 
 /// Judges the state at the end: each voter, and whether it can vote. `None` if a majority can.

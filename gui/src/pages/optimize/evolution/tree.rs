@@ -38,7 +38,7 @@ pub(super) fn ui(
     let area = ui.available_rect_before_wrap();
     let (_, text) = axis(&search.search, &search.objectives[objective].column);
     let chart = Chart::draw(ui, area, evolution, objective, &text);
-    chart.draw_baseline(ui, search.baseline());
+    chart.draw_baseline(ui, &format!("{}, search seeds", search.baseline()));
     chart.draw_candidates(ui);
     chart.draw_ancestry(ui, selected);
 
@@ -84,7 +84,10 @@ fn heading_ui(
         if search.outcome.is_some() && ui.link("Show the result").clicked() {
             commands.push(Command::ShowEvolution(false));
         }
-        note(ui, &format!("by generation, on the same {}", counted(evolution.seeds, "seed")));
+        note(
+            ui,
+            &format!("by generation, on the same {}", counted(evolution.seeds, "search seed")),
+        );
     });
 
     let colors = Colors::of(ui);

@@ -28,7 +28,9 @@ pub(super) fn chart(objective: &Objective, generations: &Columns, verdict: &Rows
 
     // The baseline is known from the start.
     trials.iter_mut().take(1).for_each(|first| *first = 0.0);
-    let baseline = stairs(YOURS, CurveRole::Baseline, &trials, &of_generations("base"), end);
+    // Its figure differs from the held-out one, so its name says which seeds it has run.
+    let name = format!("{YOURS}, search seeds");
+    let baseline = stairs(&name, CurveRole::Baseline, &trials, &of_generations("base"), end);
     let mut references =
         vec![stairs("best preset", CurveRole::Reference, &trials, &of_generations("preset"), end)];
     for (name, value) in

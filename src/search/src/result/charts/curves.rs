@@ -34,7 +34,7 @@ fn chart(change: &str, objective: &Objective, rows: &Rows<'_>) -> Chart {
             ..ChartCurve::default()
         },
         dots("breaks a limit", CurveRole::Reference, marked("feasible", false)),
-        dots("yours", CurveRole::Baseline, marked("is_baseline", true)),
+        dots("your value", CurveRole::Baseline, marked("is_baseline", true)),
         dots("recommended", CurveRole::Result, marked("is_recommended", true)),
     ];
     curves.retain(|curve| !curve.points.is_empty());

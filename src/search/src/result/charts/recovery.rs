@@ -37,7 +37,7 @@ pub fn phases(recovery: &Recovery) -> Option<Bars> {
         title: "Where the time goes".to_owned(),
         subtitle: format!("{} faults on held-out seeds", recovery.baseline.len()),
         across: "mean time to restore service (s)".to_owned(),
-        parts: vec!["detect", "decide", "start"],
+        parts: vec!["diagnose", "decide", "start"],
         bars,
     })
 }
