@@ -187,6 +187,9 @@ pub enum Command {
     StopQuery,
     /// Write the shown run as a results folder.
     Keep,
+    /// Write the shown run among the results, since no files state it, and copy the command that
+    /// replays it.
+    KeepForCommand,
     /// Write a chart of the shown run.
     ExportPicture(hms_results::plots::Kind, hms_results::plots::Format),
     /// Write a chart that is on screen.

@@ -21,6 +21,11 @@ impl App {
                 context.copy_text(text);
                 self.view.show_info("Copied.");
             }
+            Command::KeepForCommand => {
+                if let Some(line) = self.keep_for_command() {
+                    context.copy_text(line);
+                }
+            }
             Command::Quit => self.quit(context),
             Command::Leave(may_quit) => {
                 self.view.losses = None;
@@ -247,7 +252,11 @@ impl App {
                 self.view.messages.remove(place);
             }
             // These need the window: see `carry_out_in`.
-            Command::Copy(_) | Command::Quit | Command::Leave(_) | Command::Screenshot(_) => {}
+            Command::Copy(_)
+            | Command::KeepForCommand
+            | Command::Quit
+            | Command::Leave(_)
+            | Command::Screenshot(_) => {}
         }
     }
 

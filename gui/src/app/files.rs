@@ -11,12 +11,13 @@ use hms_results::{MANIFEST, Table, export, plots};
 use super::App;
 use crate::command::{Command, Draft};
 use crate::view::Study;
-use crate::view::draft::DraftText;
+use crate::view::draft::{DraftText, quoted};
 use crate::view::experiment::CampaignFiles;
 use crate::view::page::Page;
 use crate::view::run::RunView;
 use crate::worker::{
-    keep, list_results, look_near, open, replace, save_as, write_file, write_sheet, write_table,
+    Report, keep, list_results, look_near, open, replace, save_as, write_file, write_sheet,
+    write_table,
 };
 
 /// Data that will be written once a place has been chosen.
@@ -265,19 +266,46 @@ impl App {
         true
     }
 
-    pub(super) fn keep_run(&mut self) {
-        let Some(run) = self.view.run().map(Arc::clone) else {
-            return self.view.show_error("There is no run to keep.");
-        };
-        if run.forked.is_some() {
-            return self.view.show_error(
+    /// The shown run with a name for its folder, unless it cannot be kept. The user is told why.
+    fn run_to_keep(&mut self) -> Option<(Arc<RunView>, String)> {
+        let refusal = match self.view.run() {
+            None => "There is no run to keep.",
+            Some(run) if run.forked.is_some() => {
                 "A fork cannot be kept as results: results hold the inputs of one run, and a fork \
-                 also needs its original.",
-            );
+                 also needs its original."
+            }
+            Some(run) => {
+                let inputs = &run.chronicle.inputs;
+                let name = format!("{}-{}", inputs.scenario().name, inputs.seed().0);
+                return Some((Arc::clone(run), name));
+            }
+        };
+        self.view.show_error(refusal);
+        None
+    }
+
+    pub(super) fn keep_run(&mut self) {
+        if let Some((run, name)) = self.run_to_keep() {
+            self.ask_where_to_write(&name, Writing::Run(run));
         }
-        let name =
-            format!("{}-{}", run.chronicle.inputs.scenario().name, run.chronicle.inputs.seed().0);
-        self.ask_where_to_write(&name, Writing::Run(run));
+    }
+
+    /// Writes the shown run among the results, and returns the command that replays it.
+    pub(super) fn keep_for_command(&mut self) -> Option<String> {
+        let (run, name) = self.run_to_keep()?;
+
+        // With a part of its id in the name, it can replace only itself.
+        let folder =
+            self.results_folder().join(format!("{name}-{:.8}", run.chronicle.inputs.run_id()));
+        let folder = std::path::absolute(&folder).unwrap_or(folder);
+        let line = format!("hms replay {}", quoted(&folder));
+
+        self.workers.start(move |desk| {
+            if let Some(folder) = keep(desk, &run, &folder) {
+                desk.show_info(format!("Copied. The command replays {}.", folder.display()));
+            }
+        });
+        Some(line)
     }
 
     /// Saves a table of the shown run, as `hms export` does. Incidents also get their seed.
@@ -388,7 +416,11 @@ impl App {
             },
             Writing::Window => self.screenshot = Some(path),
             Writing::Run(run) => {
-                self.workers.start(move |desk| keep(desk, &run, &path));
+                self.workers.start(move |desk| {
+                    if let Some(folder) = keep(desk, &run, &path) {
+                        desk.report(Report::Kept(run.id, folder));
+                    }
+                });
             }
         }
     }

@@ -87,11 +87,23 @@ fn covered(scatter: &Scatter, curve: &ChartCurve) -> Vec<Rect> {
 
 /// Writes beside a point that it rests on fewer runs, or is a lower bound.
 fn draw_remarks(ui: &Ui, scatter: &Scatter, chart: &Chart) {
+    let color = ui.visuals().text_color();
+    let mut taken: Vec<Rect> = Vec::new();
+
     for (point, remark) in &chart.remarks {
         let at = scatter.position(*point) - egui::vec2(0.0, 7.0);
         let is_right = at.x > scatter.plot.center().x;
         let anchor = if is_right { Align2::RIGHT_BOTTOM } else { Align2::LEFT_BOTTOM };
-        ui.painter().text(at, anchor, remark, regular(Size::Small), ui.visuals().text_color());
+
+        // A remark without room becomes a star, and the table has it.
+        let text = ui.painter().layout_no_wrap(remark.clone(), regular(Size::Small), color);
+        let place = anchor.anchor_size(at, text.size());
+        if taken.iter().any(|other| other.intersects(place)) {
+            ui.painter().text(at, Align2::CENTER_BOTTOM, "*", regular(Size::Small), color);
+        } else {
+            ui.painter().galley(place.min, text, color);
+            taken.push(place);
+        }
     }
 }
 

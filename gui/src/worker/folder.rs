@@ -89,15 +89,13 @@ pub fn open(desk: &Desk, id: RunId, path: &Path) {
 }
 
 /// Writes a run that is in memory as a results folder. It is run once more, since tables hold more
-/// than a window keeps.
-pub fn keep(desk: &Desk, run: &Arc<RunView>, folder: &Path) {
+/// than a window keeps. Returns the folder, or reports why there is none.
+pub fn keep(desk: &Desk, run: &RunView, folder: &Path) -> Option<PathBuf> {
     let options =
         hms_lab::run::Options { out: Some(folder.to_owned()), force: true, ..Default::default() };
     let ran = hms_lab::run::run(&run.chronicle.inputs, &options, &|_| {}, &|| desk.control.stops());
-    match ran.and_then(|outcome| Ok(outcome.folder?)) {
-        Ok(folder) => desk.report(Report::Kept(run.id, folder)),
-        Err(error) => desk.show_error(error.to_string()),
-    }
+    let written = ran.and_then(|outcome| Ok(outcome.folder?));
+    written.map_err(|error| desk.show_error(error.to_string())).ok()
 }
 
 /// Writes a table of a results folder in some format.

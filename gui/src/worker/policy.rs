@@ -106,7 +106,10 @@ fn run_seeds(desk: &Desk, request: &PolicyRequest) -> Result<(), ScriptMistake> 
 
 fn run_lane(desk: &Desk, inputs: &Inputs) -> Result<(Lane, ScriptLog), RunError> {
     let outcome = inputs.trial().run_watched(&mut |_| !desk.control.stops())?;
-    let series = plots::Run::of(inputs, &outcome).intervals;
+
+    // The warm-up counts in no figure.
+    let plots::Run { intervals: mut series, warmup, .. } = plots::Run::of(inputs, &outcome);
+    series.retain(|interval| interval.to > warmup);
     Ok((Lane::of(inputs.clone(), outcome.objectives, &series), outcome.recorder.script))
 }
 

@@ -108,6 +108,11 @@ fn a_save_in_another_editor_runs_too_and_never_replaces_edits_or_is_replaced_by_
 
     click(&mut bench, "Overwrite the file");
     assert_eq!(fs::read_to_string(&script).unwrap(), mine);
+
+    // Watching the file draws no frames. The editor's cursor would blink.
+    bench.get_by_label("Another script").focus();
+    bench.remove_cursor();
+    bench.try_run().unwrap();
 }
 
 #[test]

@@ -6,7 +6,7 @@ use crate::view::injection::Injection;
 use egui_kittest::kittest::Queryable;
 use hms_machine::{Instant, NodeId};
 
-use crate::ui::bench::{bench, ran, until};
+use crate::ui::bench::{bench, click, new_user, ran, settle, until};
 
 const fn at(millis: u64) -> Instant {
     Instant::from_nanos(millis * 1_000_000)
@@ -152,4 +152,25 @@ fn a_run_of_an_earlier_release_is_recomputed_beside_the_stored_one_and_can_be_fo
     bench.state_mut().want(Command::Inject(NodeId(1), Injection::Slow));
     until(&mut bench, "the fork", |app| app.view.runs.len() == 3 && !app.is_busy());
     assert_eq!(bench.state().view.runs[2].forked.unwrap().0, recomputed.id);
+}
+
+#[test]
+fn a_run_of_a_model_that_is_in_no_file_has_a_command_too() {
+    let (_folder, mut bench) = new_user();
+    settle(&mut bench);
+    for label in ["Draw a system", "Simulate"] {
+        click(&mut bench, label);
+    }
+
+    bench.get_by_label("Copy the command").click_accesskit();
+    bench.step();
+    let copied = bench.output().platform_output.commands.iter().find_map(|command| match command {
+        egui::OutputCommand::CopyText(text) => Some(text.clone()),
+        _ => None,
+    });
+    settle(&mut bench);
+
+    let copied = copied.unwrap();
+    let stored = hms_results::read(copied.strip_prefix("hms replay ").unwrap().as_ref()).unwrap();
+    assert_eq!(stored.manifest().trace_hash, bench.state().view.run().unwrap().chronicle.hash);
 }

@@ -71,10 +71,14 @@ fn tab_leaves_the_editor_and_writes_nothing() {
 #[test]
 fn a_rate_replaces_the_time_of_a_fault_and_a_wrong_one_marks_its_field_in_place() {
     let mut bench = model_tab("Scenario keys");
-    for label in ["a replica dies", "More settings"] {
-        click(&mut bench, label);
-        bench.run_steps(ANIMATION);
-    }
+    // The side of the page lists the fault too.
+    bench
+        .get_all_by_label("a replica dies")
+        .min_by_key(|node| node.rect().left() as i32)
+        .unwrap()
+        .click();
+    bench.run_steps(ANIMATION);
+    press(&mut bench, Role::Button, "More settings");
     press(&mut bench, Role::Button, "every");
     assert_eq!(bench.state().view.drafts.first_mistake(), None);
 

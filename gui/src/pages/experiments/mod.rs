@@ -6,6 +6,7 @@ use egui::{Align2, CursorIcon, Rect, RichText, ScrollArea, Stroke, Ui, vec2};
 use egui_extras::Column;
 use hms_lab::campaign_charts::titles;
 use hms_machine::format::{compact, counted};
+use hms_results::plots::Chart;
 use hms_search::Objective;
 use hms_study::campaign::Snapshot;
 
@@ -154,7 +155,9 @@ impl ExperimentsPage {
             Some(objective) if long_unit.is_empty() => objective.text(value / objective.axis().0),
             _ => compact(value),
         };
-        let scatter = estimates::draw(ui, chart, &text);
+        // While a sweep runs, every point rests on fewer runs, which the headline says once.
+        let so_far = state.job.map(|_| Chart { remarks: Vec::new(), ..chart.clone() });
+        let scatter = estimates::draw(ui, so_far.as_ref().unwrap_or(chart), &text);
         save_by_menu(ui, &scatter.response, &format!("{} chart", chart.title), commands, || {
             chart.clone()
         });

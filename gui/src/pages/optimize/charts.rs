@@ -56,7 +56,7 @@ pub(super) fn convergence_ui(
         && leader != winner
     {
         let foot = pos2(scatter.position([*trials, 0.0]).x, scatter.plot.bottom());
-        ui.painter().vline(foot.x, scatter.plot.y_range(), Stroke::new(1.0, colors.line));
+        ui.painter().vline(foot.x, foot.y - 16.0..=foot.y, Stroke::new(1.0, colors.quiet));
         let text = "last step: the winner after its checks";
         ui.painter().text(
             foot - vec2(4.0, 2.0),
@@ -121,7 +121,8 @@ pub(super) fn curve_ui(
     let Some(chart) = of_change.map(|position| &charts.curves[position]) else {
         return title(ui, "Why this value", "the selected change has no curve");
     };
-    title(ui, "Why this value", &format!("{}, with the other changes made", chart.across));
+    title(ui, "Why this value", &chart.across);
+    ui.label(small("With the other changes made, on the search seeds."));
     let (_, up_text) = axis(&optimization.search, &charts.column);
     let scatter = estimates::draw(ui, chart, &|value| up_text(value / charts.factor));
     let response = scatter.response.on_hover_text(format!("{}\n{}", chart.title, chart.subtitle));

@@ -104,6 +104,14 @@ fn distribution_ui(
     };
     let across = Axis::linear(1.2 * curves.iter().filter_map(end).fold(0.0, f64::max));
     let scatter = Scatter::draw(ui, (across, &time_text), (Axis::shares(), &percent));
+
+    // A distribution rises from the lower left. If it ends low, the names have room only above it.
+    let share_at_middle = |curve: &Curve| {
+        let left = |point: &&[f64; 2]| scatter.position(**point).x < scatter.plot.center().x;
+        curve.iter().rfind(left).map_or(0.0, |[_, share]| *share)
+    };
+    let is_low = curves.iter().any(|curve| share_at_middle(curve) < 0.45);
+
     for (side, color) in [colors.bad, colors.accent].into_iter().enumerate() {
         let mut line = vec![scatter.plot.left_bottom()];
         let mut level = scatter.plot.bottom();
@@ -120,8 +128,13 @@ fn distribution_ui(
             0 => names[side].to_owned(),
             count => format!("{}, {count} censored", names[side]),
         };
-        let at = scatter.plot.right_bottom() - vec2(0.0, 22.0 - 17.0 * side as f32);
-        ui.painter().text(at, Align2::RIGHT_BOTTOM, name, bold(Size::Small), color);
+        let row = vec2(0.0, 15.0 * side as f32);
+        let (corner, anchor) = if is_low {
+            (scatter.plot.left_top() + vec2(2.0, 1.0) + row, Align2::LEFT_TOP)
+        } else {
+            (scatter.plot.right_bottom() - vec2(0.0, 18.0) + row, Align2::RIGHT_BOTTOM)
+        };
+        ui.painter().text(corner, anchor, name, bold(Size::Small), color);
     }
     scatter
 }

@@ -304,9 +304,7 @@ fn run_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) 
 /// The link that copies the command line of a run.
 fn copy_command_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
     if ui.link("Copy the command").clicked() {
-        let unsaved = "The command needs files. Choose File, then Keep run as results.";
-        let line = view.command_of(run);
-        commands.push(line.map_or_else(|| Command::ShowError(unsaved.to_owned()), Command::Copy));
+        commands.push(view.command_of(run).map_or(Command::KeepForCommand, Command::Copy));
     }
 }
 

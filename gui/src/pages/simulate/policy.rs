@@ -2,12 +2,13 @@
 
 use egui::accesskit::Role;
 use egui::{
-    Align, Align2, CursorIcon, Label, Layout, Mesh, Rect, RichText, ScrollArea, Sense, Ui,
-    WidgetInfo, pos2, vec2,
+    Align, Align2, CursorIcon, Layout, Mesh, Rect, RichText, ScrollArea, Sense, Ui, WidgetInfo,
+    pos2, vec2,
 };
 use hms_lab::campaign_charts::titles;
 use hms_lab::comparison::{Better, Compared};
 use hms_search::{Objective, percent};
+use hms_trial::ObjectiveKind;
 
 use crate::command::{Command, Draft, Kind, PolicyAction};
 use crate::figures::NOTHING;
@@ -172,7 +173,7 @@ fn buttons_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     if ui.add_enabled(is_edited, button("Discard edits")).clicked() {
         commands.push(Command::Discard(Draft::Script));
     }
-    note(ui, "A parameter(default, low, high, help) can be evolved.");
+    note(ui, "A search can evolve each `parameter`.");
 }
 
 /// A row for each seed, with the failed requests of both policies over time.
@@ -180,7 +181,9 @@ fn lanes_ui(ui: &mut Ui, runs: &PolicyRuns, commands: &mut Vec<Command>) {
     let colors = Colors::of(ui);
     let lane_colors = [colors.bad, colors.accent];
     ui.horizontal(|ui| {
-        ui.label(RichText::new("Failed requests over time").font(bold(Size::Body)));
+        ui.label(
+            RichText::new("Failed requests over time, after the warm-up").font(bold(Size::Body)),
+        );
         ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
             legend::entry(ui, runs.name(), legend::patch(lane_colors[1]));
             legend::entry(ui, BUILT_IN, legend::patch(lane_colors[0]));
@@ -271,7 +274,11 @@ fn figure_ui(ui: &mut Ui, figure: &Compared) {
     };
 
     let name = titles::of_objective(&objective);
-    ui.label(if has_long_unit { format!("{name} {unit}") } else { name });
+    ui.label(match figure.objective.kind {
+        ObjectiveKind::LatencyAllP99 => format!("{name} of all requests"),
+        _ if has_long_unit => format!("{name} {unit}"),
+        _ => name,
+    });
     let values = format!("{} → {}", text(built_in.mean), text(own.mean));
     ui.label(RichText::new(values).font(bold(Size::Body)).color(color));
 
@@ -283,5 +290,5 @@ fn figure_ui(ui: &mut Ui, figure: &Compared) {
         }
         None => String::new(),
     };
-    ui.add(Label::new(small(difference)).truncate());
+    ui.label(small(difference));
 }

@@ -412,12 +412,18 @@ mod tests {
         let run = RunView::new(RunId(1), Origin::default(), chronicle_with(crash, 1));
         let detection = time_text(run.chronicle.episodes[0].detection_seconds.unwrap());
         let sentence = run.injection_sentence("mine", None).unwrap();
+        // The host is still booting when the run ends.
         assert!(
-            sentence.starts_with(&format!("n1 was down for 2 s, detected in {detection}; ")),
+            sentence.starts_with(&format!("n1 was down from 1 s on, detected in {detection}; ")),
             "{sentence}"
         );
         assert_eq!(sentence.contains("no request failed"), run.failed_requests() == 0);
         assert_eq!(run.story.band_at(2.0, 0.0).map(|band| band.name.as_str()), Some("mine"));
+
+        let quick = format!("{crash}\n[cluster.host]\nboot = \"0.4s\"");
+        let run = RunView::new(RunId(2), Origin::default(), chronicle_with(&quick, 1));
+        let sentence = run.injection_sentence("mine", None).unwrap();
+        assert!(sentence.starts_with("n1 was down for 2.4 s, "), "{sentence}");
         assert_eq!(run.story.band_at(3.5, 0.0), None);
     }
 }

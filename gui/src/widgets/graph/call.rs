@@ -112,13 +112,17 @@ pub(super) fn draw_labels(
         // Between nodes that stand close, a label has room only above them, or in short.
         let is_above = frame.pitch.y - frame.node.y > 40.0 && gap < 140.0;
         let short = whole.replace(" attempts per call", "×").replace("breaker ", "");
-        let text = if is_above || gap >= 140.0 { whole } else { &short };
+        let first = if is_above || gap >= 140.0 { whole } else { &short };
+
         let above = frame.node.y / 2.0 + 13.0;
-        let size = vec2(7.0 * text.len() as f32 + 14.0, 20.0);
         let lifts = [if is_above { above } else { 17.0 }, -17.0, above, -above];
-        let mut places =
-            lifts.iter().map(|lift| Rect::from_center_size(line.middle - vec2(0.0, *lift), size));
-        if let Some(rect) = places.find(|rect| taken.iter().all(|other| !other.intersects(*rect))) {
+        let mut places = [first, &short].into_iter().flat_map(|text| {
+            let size = vec2(7.0 * text.len() as f32 + 14.0, 20.0);
+            lifts.map(|lift| (text, Rect::from_center_size(line.middle - vec2(0.0, lift), size)))
+        });
+        let is_free = |(_, rect): &(&str, Rect)| taken.iter().all(|other| !other.intersects(*rect));
+
+        if let Some((text, rect)) = places.find(is_free) {
             let color = if call.health == Health::Failing { colors.bad } else { colors.warn };
             pill(painter, colors, rect.center(), text, color);
             taken.push(rect);

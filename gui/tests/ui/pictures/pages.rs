@@ -120,7 +120,8 @@ fn three_clicks_show_where_haste_helps_and_where_it_hurts() {
         click(&mut bench, label);
     }
     assert_eq!(names_of_curves(&bench), ["your settings", "haste"]);
-    for finding in ["haste is better than your settings", "haste is worse than your settings"] {
+    for finding in ["haste is better than your settings at ", "worse than your settings at 1s to "]
+    {
         bench.get_by_label_contains(finding);
     }
     bench.state_mut().view.plan.trial_time = None;

@@ -62,7 +62,7 @@ pub(super) fn ui(
 fn birth(candidate: &Individual) -> String {
     let how = match candidate.operator.as_str() {
         "add" | "adjust" | "move" | "remove" => format!("mutation ({})", candidate.operator),
-        "reuse" => "a rule by hand, or an earlier result".to_owned(),
+        "reuse" => "rule or earlier result".to_owned(),
         other => other.to_owned(),
     };
     format!("generation {}  ·  {how}", candidate.generation)
