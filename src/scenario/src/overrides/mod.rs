@@ -130,11 +130,11 @@ fn set(item: &mut Item, steps: &[Step], value: &Value, path: &str) -> Result<(),
                     .expected(expected),
                 )
             };
-            set(item.get_mut(*index).ok_or_else(problem)?, rest, value, path)
+            set_element(item.get_mut(*index).ok_or_else(problem)?, rest, value, path)
         }
         Step::Key(key) if elements(item) > 0 => {
             let index = named(item, key, path)?;
-            set(&mut item[index], rest, value, path)
+            set_element(&mut item[index], rest, value, path)
         }
         Step::Key(key) => {
             if item.is_none() {
@@ -155,6 +155,27 @@ fn set(item: &mut Item, steps: &[Step], value: &Value, path: &str) -> Result<(),
             set(table.entry(key).or_insert(Item::None), rest, value, path)
         }
     }
+}
+
+/// An element of `[[list]]` has to stay a table: any other item would not be written.
+fn set_element(
+    element: &mut Item,
+    rest: &[Step],
+    value: &Value,
+    path: &str,
+) -> Result<(), Box<Problem>> {
+    if !rest.is_empty() || !element.is_table() {
+        return set(element, rest, value, path);
+    }
+
+    let Some(table) = value.as_inline_table() else {
+        let problem = Problem::new(path, format!("`{path}` is a table, and `{value}` is none"));
+        let help =
+            format!("set one of its keys, as in `{path}.name`, or write `{{ key = value }}`");
+        return Err(Box::new(problem.help(help)));
+    };
+    *element = Item::Table(table.clone().into_table());
+    Ok(())
 }
 
 /// Inside an inline table values stand without `Item`.
@@ -353,6 +374,16 @@ at = \"9min\"
         );
         let asked = shorter(&[("run.duration", "1min"), ("swarm.until", "90s")]);
         assert!(asked.contains("until = \"90s\""), "the reader says what is wrong: {asked}");
+    }
+
+    #[test]
+    fn a_whole_table_of_a_list_is_replaced_or_refused_but_never_dropped() {
+        for path in ["service[0]", "service.api"] {
+            let text = with(path, "{ name = 'web' }").unwrap();
+            let names = [0, 1].map(|index| value_of(&text, &format!("service[{index}].name")));
+            assert_eq!(names, [Some("'web'"), Some("\"store\"")], "{text}");
+            assert!(with(path, "5").unwrap_err().contains("is a table"));
+        }
     }
 
     #[test]
