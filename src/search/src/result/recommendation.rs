@@ -148,9 +148,11 @@ impl Stored {
         let mut objectives =
             result.confirmation.outcomes.iter().map(|outcome| outcome.objective.clone());
 
-        // Episodes stratify the held-out seeds, and a scaled search varies their number. An export
-        // cannot derive such seeds from the master seed alone.
-        let keeps_seeds = result.confirmation.family.is_some() || plan.sizes.are_scaled();
+        // Episodes stratify the held-out seeds, a scaled search varies their number, and a verdict
+        // that has failed uses them up. An export cannot derive such seeds from the master seed alone.
+        let keeps_seeds = result.confirmation.family.is_some()
+            || plan.sizes.are_scaled()
+            || result.effort.earlier_verdicts > 0;
         let held_out = keeps_seeds.then(|| {
             let seeds = result.confirmation.seeds.iter().map(|seed| seed.0);
             (seeds.collect(), plan.seeds.held_out_others)
