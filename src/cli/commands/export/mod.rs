@@ -34,9 +34,10 @@ rounds a value or lacks a setting, that is named, and the verdict is measured ag
   verdict, warnings, headlines
 
 Tables of
-  a run:    runs, loads, latencies, incidents, series, events, reasons, slos
+  a run:    runs, loads, latencies, incidents, series, events, reasons, slos, outages, alerts,
+            changes
   a sweep:  runs, incidents, configurations
-  a search: history, generations, front
+  a search: history, generations, front, verdict, curves, faults
 
 `hms schema results` explains the columns.";
 
