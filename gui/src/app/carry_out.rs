@@ -153,7 +153,10 @@ impl App {
             Command::Reload(draft) => self.reload(draft),
             Command::Policy(action) => self.act_on_policy(action),
             Command::Edit(draft, text) => self.edit_by_typing(draft, text),
-            Command::Discard(Draft::Script) => self.reload(Draft::Script),
+            Command::Discard(Draft::Script) => {
+                self.edit(Draft::Script, self.view.drafts.script.saved.clone());
+                self.follow_script_file();
+            }
             Command::Discard(draft) => self.edit(draft, self.view.drafts.text(draft).saved.clone()),
             Command::Set(name, value) => self.set_parameter(name, value),
             Command::Adopt(stack) => self.adopt_stack(&stack),

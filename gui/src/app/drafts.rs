@@ -65,6 +65,9 @@ impl App {
         drafts.stack.problems.clear();
         match result {
             Ok(model) => {
+                if model.inputs.stack().script.is_none() {
+                    self.view.request.genes.retain(|component| component != "script");
+                }
                 drafts.form = Form::of(model.inputs.stack());
                 drafts.inputs = Some(model.inputs.clone());
                 // After an undo, what was selected may be gone.
@@ -80,6 +83,11 @@ impl App {
                 let describe =
                     |problem: &Problem| Problem::new("extends", problem.render(&file, &text));
                 drafts.stack.problems = problems.iter().map(describe).collect();
+
+                // Without a correct model no policy runs, which would mark the line otherwise.
+                if drafts.model.is_none() && text == drafts.script.text {
+                    drafts.script.problems = problems;
+                }
             }
             Err(InputError::Wrong { file, problems, .. }) => {
                 drafts.inputs = None;

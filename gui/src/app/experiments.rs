@@ -11,7 +11,7 @@ use super::trials::{MISTAKES, Purpose};
 use crate::command::ExperimentAction;
 use crate::view::campaign::Outline;
 use crate::view::experiment::{
-    CampaignFiles, Compared, Results, Varied, Work, median_replicate, name_of, rival_of, run_of,
+    CampaignFiles, Compared, Results, Work, median_replicate, name_of, rival_of, run_of,
 };
 use crate::view::page::{Page, Tab};
 use crate::view::recent::{Recent, remember};
@@ -26,13 +26,10 @@ impl App {
         let state = &mut self.view.experiments;
         match action {
             ExperimentAction::Design(design) => {
-                if state.design.as_ref().is_none_or(|known| known.compared != design.compared) {
-                    state.script_choices = match &design.compared {
-                        Compared::Stacks(sources) => Varied::of_scripts(sources),
-                        _ => Vec::new(),
-                    };
+                let before = state.design.replace(design.clone());
+                if before.is_none_or(|before| before.compared != design.compared) {
+                    state.read_scripts();
                 }
-                state.design = Some(design);
                 state.campaign = None;
                 state.waiting = None;
             }

@@ -177,9 +177,13 @@ impl App {
     pub(super) fn save_draft(&mut self, draft: Draft) {
         let text = self.view.drafts.text(draft);
         let own_file = text.path.as_deref().filter(|path| !self.is_built_in(path));
-        let on_disk = own_file.and_then(|path| read_text(path).ok());
+        let has_changed = own_file.is_some_and(|path| match read_text(path) {
+            Ok(on_disk) => on_disk != text.saved && on_disk != text.text,
+            // It was text when it was opened.
+            Err(_) => path.is_file(),
+        });
 
-        if on_disk.is_some_and(|on_disk| on_disk != text.saved && on_disk != text.text) {
+        if has_changed {
             self.conflict = Some(draft);
         } else {
             self.write_draft(draft);
@@ -217,6 +221,11 @@ impl App {
             };
             return self.ask_where_to_write(name, Writing::Draft(draft));
         };
+
+        // The folder of a template's copy may have been cleared away with other results.
+        if let Some(folder) = path.parent().filter(|_| draft == Draft::Script) {
+            _ = fs::create_dir_all(folder);
+        }
 
         let text = self.view.drafts.text_mut(draft);
         match replace(&path, text.text.as_bytes()) {

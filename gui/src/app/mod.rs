@@ -176,8 +176,8 @@ pub struct App {
     conflict: Option<Draft>,
     /// The thread that watches the script's file.
     script_watch: Option<FileWatch>,
-    /// The id of the model with which the saved script was started last.
-    policy_request: Option<String>,
+    /// The id of the model and the text of the settings with which the saved script was started last.
+    policy_request: Option<[String; 2]>,
     /// Whether the search of the script's parameters waits for the check of the drafts.
     evolves_policy: bool,
     /// The import that is in progress, or that the draft comes from.

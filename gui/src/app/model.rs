@@ -61,6 +61,7 @@ impl App {
             self.view
                 .show_info("The optimization of the last model was stopped. Its trials are kept.");
         }
+        self.forget_policy_runs();
         let view = &mut self.view;
         view.has_model = true;
         view.drafts.undo = Default::default();

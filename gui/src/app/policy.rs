@@ -8,6 +8,7 @@ use hms_machine::Seed;
 use hms_scenario::Problem;
 
 use super::App;
+use super::steps::RUNNING;
 use super::trials::{MISTAKES, Purpose};
 use crate::command::{Draft, PolicyAction};
 use crate::view::draft::DraftText;
@@ -57,7 +58,6 @@ impl App {
             Ok(script) => self.set_script(script),
             Err(why) => return self.view.show_error(why),
         }
-        self.leave_risks();
         self.view.has_model = true;
         self.show_tab(Tab::Policy);
     }
@@ -81,18 +81,30 @@ impl App {
     }
 
     fn set_script(&mut self, script: DraftText) {
-        if let Some(job) = std::mem::take(&mut self.view.policy).job {
+        self.forget_policy_runs();
+        self.view.drafts.script = script;
+        self.view.policy.is_outdated = false;
+    }
+
+    /// The runs are of another script or model from now on.
+    pub(super) fn forget_policy_runs(&mut self) {
+        let policy = &mut self.view.policy;
+        if let Some(job) = policy.job {
             self.workers.stop(job);
         }
-        self.view.drafts.script = script;
+        *policy = Policy { is_outdated: policy.is_outdated, ..Policy::default() };
         self.policy_request = None;
     }
 
     /// The script's file may have changed. Its new text is taken, unless that would lose edits.
     pub(super) fn follow_script_file(&mut self) {
         let script = &self.view.drafts.script;
-        // Some editors remove the file for a moment while they save.
-        let Some(Ok(on_disk)) = script.path.as_deref().map(read_text) else { return };
+        let Some(path) = &script.path else { return };
+        let Ok(on_disk) = read_text(path) else {
+            // Some editors remove the file for a moment while they save.
+            self.view.policy.is_outdated = path.exists();
+            return;
+        };
 
         let has_changed = on_disk != script.saved;
         let loses_edits = script.is_edited() && on_disk != script.text;
@@ -129,10 +141,13 @@ impl App {
             return;
         };
         let model = model.inputs.with_seed(Seed(drafts.seed));
-        if self.policy_request.as_deref() == Some(model.run_id()) {
+        // While the settings have a mistake, the model is the last correct one.
+        let wanted = Some([model.run_id(), &drafts.stack.text].map(str::to_owned));
+        if self.policy_request == wanted {
             return;
         }
-        self.policy_request = Some(model.run_id().to_owned());
+        self.policy_request = wanted;
+        self.view.policy.is_current = false;
 
         let folder = drafts.stack_folder();
         let Some(stack) = with_script(&drafts.stack.text, &folder, path) else {
@@ -151,16 +166,16 @@ impl App {
     }
 
     pub(super) fn show_policy(&mut self, outcome: Result<Arc<PolicyRuns>, ScriptMistake>) {
-        let Policy { runs, mistake, .. } = &mut self.view.policy;
+        let Policy { runs, mistake, is_current, .. } = &mut self.view.policy;
         let script = &mut self.view.drafts.script;
 
+        *is_current = outcome.is_ok();
         match outcome {
             Ok(so_far) => *runs = Some(so_far),
             Err(ScriptMistake { line: None, message }) => {
                 *mistake = Some(format!("The script cannot run: {message}."));
             }
             Err(ScriptMistake { line: Some(line), message }) => {
-                *mistake = Some(format!("{} has a mistake in line {line}.", script.name()));
                 script.problems = vec![problem_in_line(&script.text, line, message)];
             }
         }
@@ -181,6 +196,10 @@ impl App {
 
     /// Makes the script a part of the settings, and searches its parameters once those are checked.
     fn evolve_policy(&mut self) {
+        if self.view.optimizing.is_some() {
+            return self.view.show_error(RUNNING);
+        }
+
         let drafts = &self.view.drafts;
         let path = drafts.script.path.as_deref();
         let named =
@@ -194,9 +213,7 @@ impl App {
 
         self.view.study = None;
         self.view.start.clear();
-        if self.view.optimizing.is_none() {
-            self.view.close_optimization();
-        }
+        self.view.close_optimization();
         self.view.request.genes = vec!["script".to_owned()];
         self.evolves_policy = true;
     }

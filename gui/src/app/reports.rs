@@ -209,7 +209,7 @@ impl App {
             self.view.has_model = true;
         }
         if is_opened && self.view.page != Page::Inspect {
-            self.leave_risks();
+            self.return_to_run();
             self.view.page = Page::Simulate;
         }
         let awaited = self.awaited.take_if(|(awaited, _)| *awaited == id);

@@ -14,9 +14,9 @@ use crate::view::risks::Risks;
 use crate::worker::review;
 
 impl App {
-    /// Lets Simulate show a run the next time.
-    pub(super) fn leave_risks(&mut self) {
-        if self.view.tab == Tab::Risks {
+    /// Lets Simulate show a run the next time: two of its tabs show none.
+    pub(super) fn return_to_run(&mut self) {
+        if matches!(self.view.tab, Tab::Risks | Tab::Policy) {
             self.view.tab = Tab::Services;
         }
     }

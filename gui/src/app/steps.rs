@@ -26,7 +26,7 @@ pub(super) const RUNNING: &str = "An optimization is running: wait for it, or st
 
 impl App {
     pub(super) fn go(&mut self, page: Page) {
-        self.leave_risks();
+        self.return_to_run();
         let view = &mut self.view;
         // A held-out fault is still there after a look at what can be exported of it.
         let returns_to_fault = std::mem::take(&mut self.has_left_fault);
@@ -37,7 +37,8 @@ impl App {
         view.messages.retain(|message| message.is_error);
         match page {
             Page::Start => self.list_results(),
-            Page::Model | Page::Optimize | Page::Experiments | Page::Inspect => {}
+            Page::Experiments => view.experiments.read_scripts(),
+            Page::Model | Page::Optimize | Page::Inspect => {}
             Page::Simulate if returns_to_fault => {}
             Page::Simulate => self.simulate = Some(Purpose::Draft),
             Page::Export => {

@@ -103,7 +103,7 @@ impl App {
             && self.view.page != Page::Inspect
             && self.options.panel != Some(Panel::Launch)
         {
-            self.leave_risks();
+            self.return_to_run();
             self.view.has_model = true;
             self.show_tab(if self.view.speed.is_some() { Tab::Hosts } else { self.view.tab });
         }

@@ -158,7 +158,7 @@ fn next_step(view: &View) -> Option<(&'static str, Option<Command>)> {
         }
         Page::Simulate if view.tab == Tab::Policy && view.drafts.script.path.is_some() => {
             let policy = &view.policy;
-            let has_run = policy.mistake.is_none() && !view.drafts.script.is_edited();
+            let has_run = policy.is_current && !view.drafts.script.is_edited();
             let has_parameters = policy.runs.as_ref().is_some_and(|runs| runs.has_parameters());
             let evolve = Command::Policy(PolicyAction::Evolve);
             ("Evolve its parameters", when(has_run && has_parameters, evolve))

@@ -275,10 +275,17 @@ impl View {
             return self.drafts.run_line(inputs.seed().0, None);
         }
 
-        if let Some((runs, path)) = self.policy.runs.as_ref().zip(self.drafts.script.path.as_ref())
+        // The command reads the script's file, which may have changed since the run.
+        let script = &self.drafts.script;
+        if let Some((runs, path)) = self.policy.runs.as_ref().zip(script.path.as_ref())
             && drafted.stack() == runs.inputs[0].stack()
             && inputs.stack() == runs.inputs[1].stack()
-            && self.policy.mistake.is_none()
+            && inputs
+                .stack()
+                .script
+                .as_ref()
+                .is_some_and(|ran| ran.source().lines().eq(script.saved.lines()))
+            && !self.policy.is_outdated
         {
             let setting = format!("stack.{}={}", hms_stack::script::FILE, path.display());
             let line = self.drafts.run_line(inputs.seed().0, None)?;

@@ -68,9 +68,12 @@ pub struct Policy {
     pub job: Option<u64>,
     /// The runs of the last version that has worked.
     pub runs: Option<Arc<PolicyRuns>>,
-    /// Why the saved version cannot run.
+    /// Whether those are of the saved version and the present model.
+    pub is_current: bool,
+    /// Why the saved version cannot run, unless one of its lines is to blame.
     pub mistake: Option<String>,
-    /// Whether another program has changed the file while the text here has edits.
+    /// Whether another program has changed the file, and its text was not taken: the text here has
+    /// edits, or the file cannot be read.
     pub is_outdated: bool,
 }
 

@@ -96,7 +96,8 @@ impl Editor {
         let mut spans: Vec<Range<usize>> =
             draft.problems.iter().filter_map(|problem| problem.span.clone()).collect();
         spans.sort_by_key(|span| span.start);
-        let id = ui.make_persistent_id(name);
+        // The id holds the history of undo, which must not bring back the text of another file.
+        let id = ui.make_persistent_id((name, &draft.path));
         let mut layouter = |ui: &Ui, buffer: &dyn TextBuffer, _wrap: f32| {
             layout(ui, buffer.as_str(), comment, &spans)
         };

@@ -58,6 +58,7 @@ fn a_draft_that_is_saved_stands_in_its_file() {
     let file = path.join("mine.toml");
     std::fs::write(&file, "").unwrap();
     bench.state_mut().view.drafts.scenario.path = Some(file.clone());
+    bench.state_mut().view.drafts.scenario.saved.clear();
     bench.state_mut().want(Command::Save(Draft::Scenario));
     assert_eq!(std::fs::read_to_string(&file).unwrap(), SCENARIO);
     assert!(!bench.state().view.drafts.scenario.is_edited());
@@ -78,6 +79,7 @@ fn a_draft_that_cannot_be_written_whole_leaves_its_file_as_it_was() {
     let obstacle = path.join("mine.toml.partial");
     std::fs::create_dir(&obstacle).unwrap();
     bench.state_mut().view.drafts.scenario.path = Some(file.clone());
+    bench.state_mut().view.drafts.scenario.saved = "# as it was".to_owned();
     bench.state_mut().want(Command::Save(Draft::Scenario));
     shows_error(&mut bench, "The edits are still here");
     assert_eq!(std::fs::read_to_string(&file).unwrap(), "# as it was");

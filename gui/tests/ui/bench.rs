@@ -138,7 +138,11 @@ fn wait_for(bench: &mut Bench, what: &str, mut done: impl FnMut(&App) -> bool) {
 
 /// An app in which the small scenario has been run, with a panel in front.
 pub(crate) fn ran(panel: Panel) -> Bench {
-    let mut bench = bench_with(Options { panel: Some(panel), ..Options::default() }, SCENARIO);
+    ran_with(Options::default(), panel)
+}
+
+pub(crate) fn ran_with(options: Options, panel: Panel) -> Bench {
+    let mut bench = bench_with(Options { panel: Some(panel), ..options }, SCENARIO);
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     bench.state_mut().want(Command::Run);
     until(&mut bench, "the run", |app| !app.view.runs.is_empty() && !app.is_busy());

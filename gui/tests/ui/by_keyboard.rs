@@ -1,5 +1,6 @@
 //! Drawings without a pointer: what a click, a drag or a menu does, keys do as well.
 
+use crate::app::Options;
 use crate::command::Command;
 use crate::panels::Panel;
 use egui::accesskit::{Role, Toggled};
@@ -7,7 +8,7 @@ use egui::{Key, Modifiers};
 use egui_kittest::kittest::{NodeT, Queryable};
 use hms_machine::{Instant, NodeId};
 
-use crate::ui::bench::{Bench, ran};
+use crate::ui::bench::{Bench, folder, ran, ran_with};
 
 fn press(bench: &mut Bench, key: Key) {
     bench.key_press(key);
@@ -83,7 +84,9 @@ fn the_panel_in_front_is_reached_by_tab_from_its_digit() {
 
 #[test]
 fn tab_and_enter_lead_through_every_page() {
-    let mut bench = ran(Panel::Timeline);
+    let (_guard, results) = folder();
+    let mut bench =
+        ran_with(Options { results: Some(results), ..Options::default() }, Panel::Timeline);
     let path = [
         "1 Model",
         "Self-healing stack",

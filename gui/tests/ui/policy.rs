@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use egui::accesskit::Role;
 use egui::{Key, Modifiers};
@@ -13,9 +14,12 @@ use tempfile::TempDir;
 
 use crate::app::App;
 use crate::command::{Command, Draft};
-use crate::ui::bench::{Bench, SCENARIO, click, limit_trials, new_user, press, settle, until};
+use crate::ui::bench::{
+    ANIMATION, Bench, SCENARIO, click, folder, limit_trials, new_user, press, settle, until,
+};
 use crate::ui::dropped::drop_on;
 use crate::view::page::{Page, Tab};
+use crate::worker::{FileWatch, Workers};
 
 /// A detector that never suspects within a run, unless its parameter is lowered.
 const PATIENT: &str = r#"const silence = parameter("9s", "200ms", "10s", "Accepted silence.");
@@ -88,6 +92,13 @@ fn each_save_runs_the_same_seeds_with_both_policies_and_a_seed_replays() {
     assert_eq!(view.overlaid().unwrap().configuration, "built-in");
     let command = view.command_of(run).unwrap();
     assert!(command.ends_with(&format!("--seed 3 --set stack.script.file={}", script.display())));
+
+    // That line would now run another script.
+    fs::write(&script, PATIENT.replace("9s", "8s")).unwrap();
+    until(&mut bench, "the new text", |app| app.view.drafts.script.text.contains("8s"));
+    settle(&mut bench);
+    let view = &bench.state().view;
+    assert_eq!(view.command_of(view.run().unwrap()), None);
 }
 
 #[test]
@@ -108,11 +119,6 @@ fn a_save_in_another_editor_runs_too_and_never_replaces_edits_or_is_replaced_by_
 
     click(&mut bench, "Overwrite the file");
     assert_eq!(fs::read_to_string(&script).unwrap(), mine);
-
-    // Watching the file draws no frames. The editor's cursor would blink.
-    bench.get_by_label("Another script").focus();
-    bench.remove_cursor();
-    bench.try_run().unwrap();
 }
 
 #[test]
@@ -213,4 +219,37 @@ fn an_experiment_varies_a_parameter_of_the_script_and_opens_a_run_beside_its_riv
     let [own, rival] = [view.run(), view.overlaid()].map(|run| &run.unwrap().chronicle.inputs);
     assert_eq!(own.seed(), rival.seed());
     assert!(own.stack().script.is_some() && rival.stack().script.is_none());
+}
+
+#[test]
+fn a_watched_file_wakes_the_window_only_when_it_changes() {
+    let (_guard, folder) = folder();
+    let file = folder.join("mine.rhai");
+    let mut workers = Workers::default();
+    let _watch = FileWatch::start(workers.desk(0), &file);
+    let long = Duration::from_secs(600);
+
+    assert!(workers.wait(long).is_some(), "the first look reports");
+    assert!(workers.wait(Duration::from_secs(1)).is_none());
+    fs::write(&file, PATIENT).unwrap();
+    assert!(workers.wait(long).is_some());
+}
+
+#[test]
+fn undo_never_brings_back_another_script_and_another_model_has_no_runs_of_the_last() {
+    let (_folder, mut bench, _) = editing();
+    bench.get_by_label("Text of the script").focus();
+    bench.run_steps(ANIMATION);
+    for label in ["Another script", "Recovery"] {
+        click(&mut bench, label);
+    }
+
+    bench.get_by_label("Text of the script").focus();
+    bench.run_steps(ANIMATION);
+    bench.key_press_modifiers(Modifiers::COMMAND, Key::Z);
+    bench.run_steps(2);
+    assert!(!bench.state().view.drafts.script.is_edited());
+
+    bench.state_mut().want(Command::DrawSystem);
+    assert!(bench.state().view.policy.runs.is_none());
 }

@@ -50,8 +50,7 @@ impl PolicyView {
         lanes.horizontal(|ui| super::tabs_ui(ui, view, commands));
 
         if let Some(runs) = &view.policy.runs {
-            // After a mistake, these are of the last version that ran.
-            if view.policy.mistake.is_some() {
+            if !view.policy.is_current {
                 lanes.disable();
                 figures.disable();
             }
@@ -92,7 +91,7 @@ impl PolicyView {
         }
         self.editor.problems_ui(ui, &view.drafts.script);
 
-        let Some(runs) = view.policy.runs.as_ref().filter(|_| view.policy.mistake.is_none()) else {
+        let Some(runs) = view.policy.runs.as_ref().filter(|_| view.policy.is_current) else {
             return;
         };
         for warning in &runs.warnings {
@@ -112,6 +111,10 @@ fn sentence(view: &View) -> String {
     let policy = &view.policy;
     if view.drafts.script.path.is_none() {
         return "Write a policy of your own, and see it run beside the built-in one.".to_owned();
+    }
+
+    if let Some(problem) = view.drafts.script.problems.first() {
+        return format!("{} has a mistake in line {}.", view.drafts.script.name(), problem.line);
     }
 
     match (&policy.mistake, &policy.runs, view.drafts.first_mistake()) {

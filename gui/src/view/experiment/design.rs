@@ -191,7 +191,7 @@ impl Varied {
         choices
     }
 
-    /// The parameters of the scripts among some compared files. Those that cannot be read have none,
+    /// The parameters that all scripts among some compared files have. One that cannot be read is skipped,
     /// and running the experiment says why.
     pub fn of_scripts(sources: &[String]) -> Vec<Varied> {
         let scripts = sources.iter().filter(|source| source.ends_with(hms_trial::SCRIPT_ENDING));
@@ -200,14 +200,21 @@ impl Varied {
             hms_inputs::input_files::parse_stack("settings.toml", &stack).ok()
         });
 
-        let fields = stacks.flat_map(|stack| Form::of(&stack).fields);
-        let mut choices: Vec<Varied> = fields
-            .filter(|field| field.component() == "script")
-            .map(|field| Varied::of_setting(&field))
-            .collect();
-        choices.sort_by(|first, second| first.path.cmp(&second.path));
-        choices.dedup_by(|first, second| first.path == second.path);
-        choices
+        let choices_of = |stack| -> Vec<Varied> {
+            let fields = Form::of(&stack).fields;
+            fields
+                .iter()
+                .filter(|field| field.component() == "script")
+                .map(Varied::of_setting)
+                .collect()
+        };
+
+        // An axis sets its parameter in every script.
+        let shared = stacks.map(choices_of).reduce(|mut shared, others| {
+            shared.retain(|choice| others.iter().any(|other| other.path == choice.path));
+            shared
+        });
+        shared.unwrap_or_default()
     }
 
     fn of_setting(field: &crate::view::form::Field) -> Varied {

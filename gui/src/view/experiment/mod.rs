@@ -137,6 +137,14 @@ impl Experiments {
         }
     }
 
+    /// Lets the form offer the parameters that the compared scripts have now.
+    pub fn read_scripts(&mut self) {
+        self.script_choices = match self.design.as_ref().map(|design| &design.compared) {
+            Some(Compared::Stacks(sources)) => Varied::of_scripts(sources),
+            _ => Vec::new(),
+        };
+    }
+
     /// The model is replaced. An experiment in progress goes on as one that was opened.
     pub fn forget_model(&mut self) {
         self.design = None;
