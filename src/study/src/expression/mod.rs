@@ -101,7 +101,7 @@ impl Comparison {
     }
 
     /// Whether it holds for two values in this order.
-    pub(crate) fn holds(self, order: Ordering) -> bool {
+    fn holds(self, order: Ordering) -> bool {
         match self {
             Comparison::Less => order.is_lt(),
             Comparison::LessOrEqual => order.is_le(),

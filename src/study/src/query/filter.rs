@@ -93,24 +93,32 @@ impl Condition<'_> {
         }
     }
 
-    /// Clears the flags of the rows for which it does not hold.
-    pub(super) fn apply(&self, frame: &DataFrame, selected: &mut [bool]) -> PolarsResult<()> {
-        let (text, expression) = match self {
-            Condition::Short(short) => return short.apply(frame, selected),
-            Condition::Expression { text, expression } => (text, expression),
+    /// The rows of the frame for which it holds.
+    pub(super) fn filter(&self, frame: &DataFrame) -> PolarsResult<DataFrame> {
+        let mask = match self {
+            Condition::Short(short) => short.mask(frame)?,
+            Condition::Expression { text, expression } => evaluate(text, expression, frame)?,
         };
-        let mut columns = BTreeMap::new();
-        for name in expression.names() {
-            columns.insert(name, fields(frame.column(name)?)?);
-        }
-        for (row, selected) in selected.iter_mut().enumerate() {
-            if *selected {
-                let holds = expression.holds_for_row(&|name| columns[name][row].clone());
-                *selected = holds.map_err(|mistake| invalid(text, &mistake))?;
-            }
-        }
-        Ok(())
+        frame.filter_seq(&mask)
     }
+}
+
+/// Evaluates an expression for each row. It has units, so polars cannot do that for us.
+fn evaluate(
+    text: &str,
+    expression: &Expression,
+    frame: &DataFrame,
+) -> PolarsResult<BooleanChunked> {
+    let mut columns = BTreeMap::new();
+    for name in expression.names() {
+        columns.insert(name, fields(frame.column(name)?)?);
+    }
+
+    let holds = (0..frame.height())
+        .map(|row| expression.holds_for_row(&|name| columns[name][row].clone()))
+        .collect::<Result<Vec<bool>, Mistake>>()
+        .map_err(|mistake| invalid(text, &mistake))?;
+    Ok(BooleanChunked::from_slice(PlSmallStr::EMPTY, &holds))
 }
 
 /// The values of a column; `None` for null and NaN.
@@ -174,38 +182,41 @@ impl ShortForm {
         self.number().is_some() || self.value.parse::<bool>().is_ok()
     }
 
-    fn apply(&self, frame: &DataFrame, selected: &mut [bool]) -> PolarsResult<()> {
+    /// Whether it holds for each row; null where the field is null.
+    fn mask(&self, frame: &DataFrame) -> PolarsResult<BooleanChunked> {
         let column = frame.column(&self.column)?;
         let value = self.value.as_str();
         let wrong = |expected: &str| {
             let message = format!("`{}` holds {expected}, which `{value}` is not", self.column);
             PolarsError::ComputeError(message.into())
         };
+
         match (column.dtype(), value.parse::<u64>()) {
-            (DataType::String, _) => self.compare(column.str()?.iter(), &value, selected),
+            (DataType::String, _) => self.compare(column, &Column::new("".into(), [value])),
             (DataType::Boolean, _) => {
-                let flag = value.parse().map_err(|_| wrong("true or false"))?;
-                self.compare(column.bool()?.iter(), &flag, selected);
+                let flag: bool = value.parse().map_err(|_| wrong("true or false"))?;
+                self.compare(column, &Column::new("".into(), [flag]))
             }
             // Seeds have more digits than a float.
-            (DataType::UInt64, Ok(whole)) => self.compare(column.u64()?.iter(), &whole, selected),
+            (DataType::UInt64, Ok(whole)) => self.compare(column, &Column::new("".into(), [whole])),
             _ => {
                 let number = self.number().ok_or_else(|| wrong("numbers"))?;
-                self.compare(column.cast(&DataType::Float64)?.f64()?.iter(), &number, selected);
+                let number = Column::new("".into(), [number]);
+                let column = column.cast(&DataType::Float64)?;
+                // For polars, NaN is the greatest number. Here it is missing, like a null.
+                Ok(self.compare(&column, &number)? & column.is_not_nan()? & number.is_not_nan()?)
             }
         }
-        Ok(())
     }
 
-    fn compare<T: PartialOrd>(
-        &self,
-        fields: impl Iterator<Item = Option<T>>,
-        value: &T,
-        selected: &mut [bool],
-    ) {
-        for (field, selected) in fields.zip(selected) {
-            let order = field.and_then(|field| field.partial_cmp(value));
-            *selected &= order.is_some_and(|order| self.comparison.holds(order));
+    fn compare(&self, column: &Column, value: &Column) -> PolarsResult<BooleanChunked> {
+        match self.comparison {
+            Comparison::Less => column.lt(value),
+            Comparison::LessOrEqual => column.lt_eq(value),
+            Comparison::Greater => column.gt(value),
+            Comparison::GreaterOrEqual => column.gt_eq(value),
+            Comparison::Equal => column.equal(value),
+            Comparison::NotEqual => column.not_equal(value),
         }
     }
 }
@@ -214,21 +225,26 @@ impl ShortForm {
 mod tests {
     use super::*;
 
-    fn rows(text: &str) -> PolarsResult<Vec<usize>> {
+    fn rows(text: &str) -> PolarsResult<Vec<u64>> {
         let frame = df!(
             "kind" => ["crash", "slow and lossy", "2024-01"],
             "detection_s" => [Some(0.2), Some(0.9), None],
             "start_ns" => [1e9, 4.1e9, 8e9],
+            "ratio" => [0.5, f64::NAN, 2.0],
+            "row" => [0_u64, 1, 2],
         )?;
         let filter: Filter = text.parse().unwrap();
-        let mut selected = [true; 3];
-        filter.resolve(frame.schema())?.apply(&frame, &mut selected)?;
-        Ok((0..3).filter(|row| selected[*row]).collect())
+        let selected = filter.resolve(frame.schema())?.filter(&frame)?;
+        Ok(selected.column("row")?.u64()?.iter().flatten().collect())
     }
 
     #[test]
     fn short_forms_and_expressions_select_their_rows() {
-        let table: [(&str, &[usize]); 11] = [
+        let table: [(&str, &[u64]); 15] = [
+            ("ratio > 1", &[2]),
+            ("ratio != 2", &[0]),
+            ("ratio < nan", &[]),
+            ("row >= 1", &[1, 2]),
             ("kind=crash", &[0]),
             ("kind == crash", &[0]),
             ("kind == slow and lossy", &[1]),

@@ -9,55 +9,16 @@ use crate::statistics::{CONFIDENCE, Moments};
 /// Most groups.
 const GROUPS_MAX: usize = 1_000_000;
 
-/// The groups so far, in the order in which they first appeared.
+/// The groups so far. Polars groups each frame, and this adds up the frames.
 #[derive(Default)]
 pub(super) struct Groups {
-    /// The place of each group, by the bytes of its fields.
-    places: PlHashMap<Vec<u8>, usize>,
+    /// The place of each group, by its fields.
+    places: PlHashMap<Vec<AnyValue<'static>>, usize>,
     /// One row for each group; `None` before the first frame.
     keys: Option<DataFrame>,
     rows: Vec<u64>,
     /// By group, then by value.
     moments: Vec<Moments>,
-}
-
-/// The fields of a column by which rows are grouped.
-enum Fields<'a> {
-    Texts(Vec<Option<&'a str>>),
-    Bits(Vec<Option<u64>>),
-}
-
-impl Fields<'_> {
-    fn of(column: &Column) -> PolarsResult<Fields<'_>> {
-        Ok(match column.dtype() {
-            DataType::String => Fields::Texts(column.str()?.iter().collect()),
-            DataType::UInt64 => Fields::Bits(column.u64()?.iter().collect()),
-            DataType::Int64 => Fields::Bits(
-                column.i64()?.iter().map(|field| field.map(i64::cast_unsigned)).collect(),
-            ),
-            // `+ 0.0` turns −0 into 0.
-            _ => Fields::Bits(
-                column
-                    .cast(&DataType::Float64)?
-                    .f64()?
-                    .iter()
-                    .map(|field| Some((field? + 0.0).to_bits()))
-                    .collect(),
-            ),
-        })
-    }
-
-    fn append(&self, row: usize, key: &mut Vec<u8>) {
-        let (number, text) = match self {
-            Fields::Texts(fields) => (fields[row].map(|text| text.len() as u64), fields[row]),
-            Fields::Bits(fields) => (fields[row], None),
-        };
-        key.push(u8::from(number.is_some()));
-        key.extend_from_slice(&number.unwrap_or(0).to_le_bytes());
-        if let Some(text) = text {
-            key.extend_from_slice(text.as_bytes());
-        }
-    }
 }
 
 impl Groups {
@@ -68,49 +29,56 @@ impl Groups {
         conditions: &[Condition<'_>],
         frame: &DataFrame,
     ) -> PolarsResult<()> {
-        let mut selected = vec![true; frame.height()];
-        conditions.iter().try_for_each(|condition| condition.apply(frame, &mut selected))?;
-        let groups = self.assign(&frame.select(&query.by)?, &selected)?;
+        let frame =
+            conditions.iter().try_fold(frame.clone(), |rest, condition| condition.filter(&rest))?;
+        let places = self.assign(&frame, &query.by)?;
+
         let width = query.values.len();
         self.moments.resize(self.rows.len() * width, Moments::default());
-        for (place, name) in query.values.iter().enumerate() {
+        for (index, name) in query.values.iter().enumerate() {
             let column = frame.column(name)?;
             polars_ensure!(!column.dtype().is_string(), ComputeError: "`{}` holds text, which has no mean: group by it", name);
-            for (value, group) in column.cast(&DataType::Float64)?.f64()?.iter().zip(&groups) {
-                if let Some(value) = value.filter(|value| !value.is_nan())
-                    && let Some(group) = group
-                {
-                    self.moments[group * width + place].add(value);
+
+            // In the order of the rows, so that the last digits do not depend on threads.
+            for (value, place) in column.cast(&DataType::Float64)?.f64()?.iter().zip(&places) {
+                if let Some(value) = value.filter(|value| !value.is_nan()) {
+                    self.moments[place * width + index].add(value);
                 }
             }
         }
         Ok(())
     }
 
-    /// The group of each row that is selected.
-    fn assign(&mut self, keys: &DataFrame, selected: &[bool]) -> PolarsResult<Vec<Option<usize>>> {
-        let columns = keys.columns().iter().map(Fields::of).collect::<PolarsResult<Vec<_>>>()?;
-        let mut groups = vec![None; selected.len()];
-        let mut firsts = Vec::new();
-        let mut key = Vec::new();
-        for row in (0..selected.len()).filter(|row| selected[*row]) {
-            key.clear();
-            columns.iter().for_each(|fields| fields.append(row, &mut key));
-            let group = self.places.get(&key).copied().unwrap_or(self.rows.len());
-            if group == self.rows.len() {
-                polars_ensure!(group < GROUPS_MAX, ComputeError: "more than {} groups: group by fewer columns", GROUPS_MAX);
-                self.places.insert(key.clone(), group);
+    /// Counts each row for its group, and returns the places of these groups.
+    fn assign(&mut self, frame: &DataFrame, by: &[String]) -> PolarsResult<Vec<usize>> {
+        let keys = frame.select(by)?;
+        let mut places = vec![0; frame.height()];
+        let mut new_groups = Vec::new();
+        for group in group_rows(frame, &keys)?.iter() {
+            let key = key_of(&keys, group.first() as usize)?;
+            let place = *self.places.entry(key).or_insert(self.rows.len());
+            if place == self.rows.len() {
+                polars_ensure!(place < GROUPS_MAX, ComputeError: "more than {} groups: group by fewer columns", GROUPS_MAX);
                 self.rows.push(0);
-                firsts.push(row as IdxSize);
+                new_groups.push(group.first());
             }
-            self.rows[group] += 1;
-            groups[row] = Some(group);
+
+            self.rows[place] += group.len() as u64;
+            match group {
+                GroupsIndicator::Idx((_, rows)) => {
+                    rows.iter().for_each(|row| places[*row as usize] = place);
+                }
+                GroupsIndicator::Slice([first, length]) => {
+                    places[first as usize..][..length as usize].fill(place);
+                }
+            }
         }
+
         let known = self.keys.get_or_insert_with(|| keys.clear());
-        if !firsts.is_empty() && !columns.is_empty() {
-            known.vstack_mut_owned(keys.take(&IdxCa::from_vec(PlSmallStr::EMPTY, firsts))?)?;
+        if !new_groups.is_empty() && !by.is_empty() {
+            known.vstack_mut_owned(keys.take(&IdxCa::from_vec(PlSmallStr::EMPTY, new_groups))?)?;
         }
-        Ok(groups)
+        Ok(places)
     }
 
     /// One row for each group and value, sorted by the groups.
@@ -150,5 +118,69 @@ impl Groups {
             return Ok(table);
         }
         table.sort(&query.by, SortMultipleOptions::default().with_maintain_order(true))
+    }
+}
+
+/// The rows of each group of a frame. Without keys, all rows are one group.
+fn group_rows(frame: &DataFrame, keys: &DataFrame) -> PolarsResult<GroupPositions> {
+    if keys.width() == 0 || frame.height() == 0 {
+        let all = (frame.height() > 0).then_some([0, frame.height() as IdxSize]);
+        let (is_overlapping, is_monotonic) = (false, true);
+        let groups = GroupsType::new_slice(all.into_iter().collect(), is_overlapping, is_monotonic);
+        return Ok(groups.into_sliceable());
+    }
+
+    // Another thread decodes the next frame meanwhile, and the result is sorted at the end.
+    let (is_parallel, is_sorted) = (false, false);
+    Ok(frame.group_by_with_series(keys.columns().to_vec(), is_parallel, is_sorted)?.into_groups())
+}
+
+/// The fields of a row, by which its group is found again in later frames.
+fn key_of(keys: &DataFrame, row: usize) -> PolarsResult<Vec<AnyValue<'static>>> {
+    // Within a frame, polars takes −0 for 0 and all NaNs for one, but their hashes differ.
+    let canonical = |number: f64| if number.is_nan() { f64::NAN } else { number + 0.0 };
+    let field = |column: &Column| {
+        Ok(match column.get(row)? {
+            AnyValue::Float64(number) => AnyValue::Float64(canonical(number)),
+            AnyValue::Float32(number) => AnyValue::Float64(canonical(number.into())),
+            other => other.into_static(),
+        })
+    };
+    keys.columns().iter().map(field).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_group_is_found_again_in_a_later_frame() -> PolarsResult<()> {
+        let query = Query {
+            by: vec!["kind".to_owned(), "timeout".to_owned()],
+            values: vec!["loss".to_owned()],
+            ..Query::default()
+        };
+        let first = df!(
+            "kind" => [Some("crash"), None, Some("crash")],
+            "timeout" => [0.0, f64::NAN, 1.0],
+            "loss" => [1.0, 10.0, 100.0],
+        )?;
+        let second = df!(
+            "kind" => [None, Some("crash"), Some("crash")],
+            "timeout" => [-f64::NAN, -0.0, 0.0],
+            "loss" => [20.0, 2.0, 6.0],
+        )?;
+
+        let mut groups = Groups::default();
+        for frame in [&first, &first.clear(), &second] {
+            groups.add(&query, &[], frame)?;
+        }
+        let table = groups.table(&query)?;
+
+        let rows: Vec<_> = table.column("rows")?.u64()?.iter().flatten().collect();
+        let means: Vec<_> = table.column("mean")?.f64()?.iter().flatten().collect();
+        assert_eq!(rows, [2, 3, 1]);
+        assert_eq!(means, [15.0, 3.0, 100.0]);
+        Ok(())
     }
 }

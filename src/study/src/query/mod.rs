@@ -3,8 +3,8 @@
 //! Only the named columns are read, one row group or shard at a time, so memory depends on the
 //! number of groups and not on the rows.
 //!
-//! The grouping is our own, because polars is built without its `lazy` feature and its operations,
-//! to keep the first build short.
+//! Polars filters and groups each of these parts. Its `lazy` feature would also add up the parts,
+//! but would double the time that polars takes to build.
 
 mod filter;
 mod groups;
