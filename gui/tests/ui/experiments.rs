@@ -215,7 +215,7 @@ fn a_study_of_the_manual_says_what_it_compares_before_it_runs() {
 }
 
 #[test]
-fn a_stack_that_never_suspects_has_no_time_to_suspect() {
+fn a_stack_without_a_detector_has_no_time_to_suspect() {
     let (_folder, mut bench) = form(|design| {
         design.compared = Compared::Stacks(vec!["off".to_owned()]);
         design.seeds = 2;

@@ -39,15 +39,15 @@ impl Means {
         let names = table.text("objective")?;
         let rows = Vec::from_iter((0..names.len()).filter(|row| names[*row] == column));
 
-        // Without any suspicion, the time to suspect is only the length of the fault.
-        let never_suspects: Vec<bool> = (names.iter().zip(table.number("mean")?))
+        // Without a failure detector, the time to suspect is only the length of the fault.
+        let lacks_detector: Vec<bool> = (names.iter().zip(table.number("count")?))
             .filter(|_| column == ObjectiveKind::SuspicionMean.name())
-            .filter(|(name, _)| *name == ObjectiveKind::SuspicionCensored.name())
-            .map(|(_, unsuspected)| *unsuspected == 1.0)
+            .filter(|(name, _)| *name == ObjectiveKind::MonitoredTime.name())
+            .map(|(_, monitored_runs)| *monitored_runs == 0.0)
             .collect();
 
         let mean = |(configuration, row): (usize, &usize)| {
-            let is_void = never_suspects.get(configuration).is_some_and(|never| *never);
+            let is_void = lacks_detector.get(configuration).is_some_and(|lacks| *lacks);
             let cell = |name| {
                 table.number(name).filter(|_| !is_void).map_or(f64::NAN, |values| values[*row])
             };
