@@ -52,7 +52,7 @@
 //! - Hosts do not report a lack of cores, so `shedding.cpu_margin` does not act.
 #![cfg(target_os = "linux")]
 // A build of the whole workspace takes the unit tests from `tests/libraries`.
-#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer))))]
+#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(any(doctest, rust_analyzer)))))]
 
 mod agent;
 mod child;

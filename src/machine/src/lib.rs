@@ -26,7 +26,7 @@
 //! thread, file, socket or environment. [`mod@format`] writes numbers for people.
 
 // A build of the whole workspace takes the unit tests from `tests/libraries`.
-#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer))))]
+#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(any(doctest, rust_analyzer)))))]
 
 mod alert;
 mod call;

@@ -33,7 +33,7 @@
 //! in, and what has to survive a crash is handed out as bytes.
 
 // A build of the whole workspace takes the unit tests from `tests/libraries`.
-#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer))))]
+#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(any(doctest, rust_analyzer)))))]
 
 mod analysis;
 mod collector;

@@ -52,7 +52,7 @@
 //! rates, and relays, which route messages to a silent server through others.
 
 // A build of the whole workspace takes the unit tests from `tests/libraries`.
-#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer))))]
+#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(any(doctest, rust_analyzer)))))]
 
 pub mod advice;
 pub mod configuration;

@@ -8,7 +8,7 @@
 //! effect.
 
 // A build of the whole workspace takes the unit tests from `tests/libraries`.
-#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer))))]
+#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(any(doctest, rust_analyzer)))))]
 
 pub mod balancing;
 mod beliefs;

@@ -13,7 +13,7 @@
 //!    [`checkers`], and computes each [`ObjectiveKind`]. A live run enters here by [`Trial::judge`].
 
 // A build of the whole workspace takes the unit tests from `tests/libraries`.
-#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer))))]
+#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(any(doctest, rust_analyzer)))))]
 
 pub mod canary;
 pub mod checkers;
