@@ -49,7 +49,8 @@ fn plot_paths(folder: &Path) -> impl Iterator<Item = PathBuf> {
     names.map(|name| folder.join(format!("{name}.svg")))
 }
 
-/// Removes the results of an earlier search in the folder, and writes the baseline.
+/// Removes the results of an earlier search in the folder, and writes the baseline. Except for a
+/// campaign, it also writes the inputs from which the search can resume.
 pub(crate) fn begin(folder: &Path, plan: &SearchPlan) -> Result<(), FileError> {
     let results = [
         RESULT_FILE,
@@ -71,7 +72,7 @@ pub(crate) fn begin(folder: &Path, plan: &SearchPlan) -> Result<(), FileError> {
     for path in results
         .into_iter()
         .chain(plot_paths(folder))
-        .chain((1..=POINTS_MAX + 3).map(|point| point_path(folder, point)))
+        .chain(point_paths(folder))
         .chain([RECOMMENDED, CANDIDATE, SO_FAR].map(|name| stack_path(folder, name)))
     {
         files::remove(&path)?;
@@ -82,6 +83,11 @@ pub(crate) fn begin(folder: &Path, plan: &SearchPlan) -> Result<(), FileError> {
         super::launch::write(folder, plan)?;
     }
     files::replace(&folder.join(BASE_STACK), plan.inputs().stack_text().as_bytes())
+}
+
+/// The files that points can have. Beside the front's, there are the winner and two second answers.
+fn point_paths(folder: &Path) -> impl Iterator<Item = PathBuf> {
+    (1..=POINTS_MAX + 3).map(|point| point_path(folder, point))
 }
 
 /// The file of the best candidate so far, if a generation has ended.
@@ -103,7 +109,7 @@ pub(crate) fn write_best_so_far(
 }
 
 /// Writes the stack files, the verdict's tables and the report. `answer.json` comes last, so a
-/// folder that has it is complete.
+/// search that has it has finished.
 pub(crate) fn write(
     folder: &Path,
     plan: &SearchPlan,
@@ -143,6 +149,8 @@ pub(crate) fn write(
         None => files::remove(&folder.join(WORST_FAULTS))?,
     }
 
+    // After a pick, there can be fewer points than before.
+    point_paths(folder).try_for_each(|path| files::remove(&path))?;
     for point in result.front.iter().filter(|point| result.front.len() > 1 || !point.chosen) {
         let changes = plan.space.overrides(&plan.find(&point.changes).0);
         let comment = format!("`hms evolve FOLDER --point {}` confirms this point.", point.point);
