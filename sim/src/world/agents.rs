@@ -447,7 +447,8 @@ impl<M: Machine> World<M> {
         }
     }
 
-    /// A dependency has responded, or not.
+    /// A dependency has responded to a ping, or not. A starting process becomes ready once all have
+    /// responded, and otherwise asks again. Any later ping belongs to a readiness probe.
     #[cold]
     pub(super) fn on_dependency_reply(
         &mut self,

@@ -415,10 +415,15 @@ fn alerts(run_id: &str, inputs: &Inputs, rows: &[AlertRow]) -> DataFrame {
     frame.finish()
 }
 
+/// One row for each change of the configuration. One that stayed also has the error rates of the
+/// periods before and after it.
 fn changes(run_id: &str, inputs: &Inputs, outcome: &Outcome) -> DataFrame {
     let rows = outcome.findings.changes.as_ref().map_or(&[][..], |changes| &changes.history);
+
+    // When all nodes had a change that stayed.
     let applied = |change: &Change| {
-        let finished = change.step(ChangeStep::Finished).filter(|_| change.reached > 0)?;
+        let is_on_any_node = change.reached > 0;
+        let finished = change.step(ChangeStep::Finished).filter(|_| is_on_any_node)?;
         Some(change.step(ChangeStep::Promoted).unwrap_or(finished).0)
     };
 
@@ -432,6 +437,8 @@ fn changes(run_id: &str, inputs: &Inputs, outcome: &Outcome) -> DataFrame {
         *failed += row.requests.failed;
         *ended += row.requests.ended();
     }
+
+    // 0 gives the period that ends with each change, and 1 the period that begins with it.
     let error_rates = |later: usize| {
         let (bounds, periods) = (&bounds, &periods);
         rows.iter().map(move |change| {

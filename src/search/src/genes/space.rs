@@ -161,8 +161,8 @@ impl Space {
         }
     }
 
-    /// Adds a gene for each scope whose calls agree in the baseline, from the narrowest scope to
-    /// the widest.
+    /// Adds the genes of a setting of calls. A scope may get further genes for its reads, or for its
+    /// faster callees. They are ordered from the narrowest scope to the widest.
     fn add_call_genes(&mut self, setting: &'static Setting, calls: &[Call]) {
         let present: Vec<Option<Value>> =
             calls.iter().map(|call| self.value_on(&self.baseline, call, setting)).collect();
@@ -221,6 +221,8 @@ impl Space {
             }
 
             for (members, reads_only) in groups {
+                // A gene's calls must agree in the baseline. Only in a scenario with episodes may
+                // the gene for all calls span several values.
                 let today = members.iter().map(|call| present[*call]);
                 let Some([lowest, baseline]) = groups::span(today) else { continue };
                 if lowest != baseline
@@ -318,7 +320,7 @@ impl Space {
     }
 
     /// Whether these timeouts and limits leave room for the calm traced requests.
-    fn spares_traces(&self, changes: &[(&Gene, Value)]) -> bool {
+    fn leaves_room_for_traces(&self, changes: &[(&Gene, Value)]) -> bool {
         let mut cut = 0;
         for (gene, value) in changes {
             // To raise a value fails no request that passed before.
@@ -355,7 +357,7 @@ impl Space {
                 traced::with_finer_limits(gene.setting, values, &self.scenario.services[*service]);
             values.retain(|value| Some(*value) != gene.baseline);
         }
-        values.retain(|value| self.spares_traces(&[(gene, *value)]));
+        values.retain(|value| self.leaves_room_for_traces(&[(gene, *value)]));
         let calls = || gene.calls.iter().map(|call| &self.calls[*call]);
         // A narrower override of the user's wins over a change in this scope, which would then
         // not do what it says.
@@ -637,7 +639,7 @@ impl Space {
         let stack = self.apply(changes);
         self.scenarios().all(|scenario| settings::check(scenario, &stack).is_ok())
             && self.is_safe(&stack, &Scope::ALL_CALLS)
-            && self.spares_traces(&self.listed(changes))
+            && self.leaves_room_for_traces(&self.listed(changes))
             && !self.multiplies_attempts(changes)
             && self
                 .scenarios()

@@ -103,7 +103,7 @@ struct Parts<'a> {
 }
 
 impl SearchPlan {
-    /// Plans a search that starts from the stack of `inputs`.
+    /// Plans a search that starts from the stack of `inputs`, whose name is `baseline`.
     ///
     /// # Errors
     /// [`SearchError::Request`], [`SearchError::NothingToTune`] and [`SearchError::Input`].
@@ -140,8 +140,8 @@ impl SearchPlan {
         let algorithm = algorithm.unwrap_or(AlgorithmName::Guided);
         let trials = request.trials.unwrap_or(default_trials);
 
-        // The gene for second replicas may be there only for the second answer. Their lower price
-        // applies only if the search itself may add them.
+        // Second replicas have a lower price only if the search itself may add them. Otherwise their
+        // gene comes after the searched ones, and is only offered beside the result.
         let mut criteria = Criteria::new(inputs, objectives, request.allow_duplicate_writes);
         if space.second_replicas().is_some_and(|gene| gene < space.searched().len()) {
             criteria.second_replicas = space.share_of_second_replicas();

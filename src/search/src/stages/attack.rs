@@ -194,8 +194,9 @@ fn worst_stalls<'r>(rises: impl Iterator<Item = &'r FaultRise>) -> Vec<Stall> {
     stalls.filter(|stall| seen.insert(stall.site)).take(SUSPECTS).collect()
 }
 
-/// Spare replicas hide a needless restart or ejection. So the stalls among the counter-cases, and the
-/// worst single faults, are paired with the loss of a replica at their service or at a caller.
+/// Spare replicas hide a needless restart or ejection. So the loss of a replica is paired with each
+/// stall among the counter-cases, at its service, and with the worst single faults, at their service
+/// or at a caller.
 fn with_fewer_replicas(
     space: &FaultSpace,
     counter_cases: &[Fault],

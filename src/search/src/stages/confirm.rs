@@ -78,11 +78,11 @@ impl Run<'_> {
         Ok(false)
     }
 
-    /// Runs the winner and the baseline on held-out seeds, tests the gain, and reports any setback
-    /// to the gate.
+    /// Runs the winner and the baseline on held-out seeds, and tests the gain. Every setback is
+    /// noted, and those beyond the tolerance become objections to the winner.
     fn reach_verdict(&mut self) -> Result<Confirmation, SearchError> {
         let plan = self.plan;
-        let count = self.count_cases(&self.winner().clone(), &self.scoring_of_gains());
+        let count = self.cases_needed(&self.winner().clone(), &self.scoring_of_gains());
         let seeds = plan.seeds.held_out(self.winner(), self.effort.earlier_verdicts, count);
         let sample = Sample::new(&seeds, &seeds[..plan.seeds.held_out_others]);
         self.run_held_out(sample)?;
@@ -111,7 +111,7 @@ impl Run<'_> {
 
     /// The sample size of a verdict, by a power analysis of the gains on the validation seeds. A
     /// time limit may lower it.
-    pub(super) fn count_cases(&mut self, changes: &Changes, scoring: &Scoring) -> usize {
+    pub(super) fn cases_needed(&mut self, changes: &Changes, scoring: &Scoring) -> usize {
         let seeds = &self.plan.seeds;
         let batch = (Condition::Scenario, &seeds.validation[..]);
         let [before, after] =

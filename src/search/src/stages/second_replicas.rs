@@ -110,7 +110,7 @@ impl Run<'_> {
         gene: usize,
     ) -> Result<Option<SecondReplicas>, SearchError> {
         let plan = self.plan;
-        let count = self.count_cases(changes, scoring);
+        let count = self.cases_needed(changes, scoring);
         let seeds = plan.seeds.held_out(changes, self.effort.earlier_verdicts, count);
         let sample = Sample::new(&seeds, &seeds[..plan.seeds.held_out_others]);
         self.trials.at(plan.sizes.verdict, |trials| {

@@ -70,7 +70,7 @@ pub struct Candidate {
     pub node: NodeId,
     /// Its zone.
     pub zone: u32,
-    /// Whether it is believed alive.
+    /// Whether it may be given an agent: it is believed alive and, as a rule, not degraded.
     pub alive: bool,
     /// Its free memory.
     pub memory_free: Bytes,

@@ -192,10 +192,12 @@ impl Run<'_> {
         Some(self.trials.criteria().values(&figures))
     }
 
-    /// The front and the second answers, in the order of the first objective.
-    fn points(&self, second: Option<&Rejected>) -> Vec<Point> {
+    /// The points that a user can pick, in the order of the first objective: the front, and up to
+    /// two second answers. `bolder` gains more than the winner but was rejected by the gate; the
+    /// other one adds replicas.
+    fn points(&self, bolder: Option<&Rejected>) -> Vec<Point> {
         let mut candidates: Vec<&Changes> =
-            self.front.iter().chain(second.map(|second| &second.changes)).collect();
+            self.front.iter().chain(bolder.map(|bolder| &bolder.changes)).collect();
         let with_replicas = self.with_replicas.as_ref();
         candidates.extend(
             with_replicas
@@ -208,9 +210,9 @@ impl Run<'_> {
             let Some(values) = self.values(changes).filter(|_| !changes.is_empty()) else {
                 continue;
             };
-            let setback = second
-                .filter(|second| second.changes == *changes)
-                .map(|second| second.setbacks[0].clone());
+            let setback = bolder
+                .filter(|bolder| bolder.changes == *changes)
+                .map(|bolder| bolder.setbacks[0].clone());
             let chosen = *changes == self.front[0];
             points.push(Point {
                 point: 0,

@@ -212,6 +212,7 @@ impl RingWatch {
                 cx,
             );
 
+            // This node also pings the hosts whose own monitors have failed.
             let suspects = |position| self.detector.suspects(position);
             if self.succession.is_some() || Succession::is_needed(self.ring, suspects) {
                 let round =
@@ -226,6 +227,7 @@ impl RingWatch {
         let RingWatch { ring, detector, links, one_way, .. } = self;
         detector.look(cx.now, |change| match change {
             SuspicionChange::Suspected(position) => {
+                // A suspicion replaces what was reported about the links to the peer.
                 if let Some(links) = links {
                     links.forget(position, |change| news.push(link_changed(ring, change)));
                 }
