@@ -118,6 +118,15 @@ fn some_runs_or_one_of_them_can_be_made() {
         .unwrap();
     assert!(replayed.status.success(), "{}", String::from_utf8_lossy(&replayed.stderr));
     assert_eq!(bench.run(&["--only", "zz"]).status.code(), Some(2));
+    assert!(String::from_utf8_lossy(&one.stderr).contains("Results are in one."));
+
+    let of_the_sweep = Command::new(env!("CARGO_BIN_EXE_hms"))
+        .arg("replay")
+        .arg(bench.path("results/small"))
+        .output()
+        .unwrap();
+    assert_eq!(of_the_sweep.status.code(), Some(2));
+    assert!(String::from_utf8_lossy(&of_the_sweep.stderr).contains("--only RUN_ID --keep DIR"));
 }
 
 #[test]

@@ -13,6 +13,7 @@ use hms_inputs::{Inputs, Paths};
 use hms_lab::model_check::{Error, Verdict};
 use hms_lab::{default_folders, import};
 use hms_machine::Seed;
+use hms_machine::format::counted;
 use hms_results::plots::Format;
 use hms_scenario::model::Scenario;
 use hms_stack::Configuration;
@@ -246,13 +247,13 @@ fn check(path: &Path, stacks: &[Configuration]) -> Result<FileReport, String> {
             ]
             .concat();
             let text = format!(
-                "{} {}: {} hosts, {} services, {} loads, {} faults{}, {}",
+                "{} {}: {}, {}, {}, {}{}, {}",
                 kind.name(),
                 scenario.name,
-                scenario.cluster.hosts.len(),
-                scenario.services.len(),
-                scenario.loads.len(),
-                scenario.faults.len(),
+                counted(scenario.cluster.hosts.len(), "host"),
+                counted(scenario.services.len(), "service"),
+                counted(scenario.loads.len(), "load"),
+                counted(scenario.faults.len(), "fault"),
                 if scenario.episodes.is_some() { " and episodes" } else { "" },
                 scenario.run.duration,
             );

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use hms_inputs::shell::quoted;
+use hms_lab::folders::FolderKind;
 use hms_results::replay::{Change, ReplayError, ReplayReport, Rerun, replay};
 use hms_results::{Build, ResultsError};
 use hms_sim::kernel::RunError;
@@ -42,6 +43,14 @@ pub(crate) struct Arguments {
 /// Replays the run, and fails where it differs.
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let folder = folders::find(&arguments.folder)?;
+    if FolderKind::of(&folder) == FolderKind::Sweep {
+        return Err(Failure::Invalid(format!(
+            "{} holds a sweep. To replay one of its runs, store that with `hms sweep CAMPAIGN \
+             --only RUN_ID --keep DIR`; runs.parquet has the ids",
+            folder.display()
+        )));
+    }
+
     interrupt::listen()?;
     let found = {
         let bar = RunBar::new("replay", arguments.quiet);

@@ -9,6 +9,8 @@ use hms_inputs::shell::quoted;
 use hms_lab::sweep::{self, Event, Outcome, Shortfall};
 use hms_study::campaign::distributed::Slice;
 use hms_study::campaign::{self, Campaign};
+use hms_study::presets;
+use hms_study::presets;
 
 use crate::built_in::{self, Kind};
 use crate::failure::Failure;
@@ -160,9 +162,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             Some((place, end)) => comparison::one_run(&campaign, *place, end.as_ref()),
             None => comparison::table(&campaign, &outcome.overview, outcome.wall),
         })?;
+        let folder = arguments.keep.as_ref().unwrap_or(&outcome.overview.folder);
         output::next(
-            &format!("Results are in {}.", outcome.overview.folder.display()),
-            &useful_next(&outcome, arguments),
+            &format!("Results are in {}.", folder.display()),
+            &useful_next(&campaign, &outcome, arguments),
         );
     }
     outcome.shortfall.map_or(Ok(()), |shortfall| Err(shortfall.into()))
@@ -187,7 +190,7 @@ fn execute(campaign: &Campaign, arguments: &Arguments) -> Result<Outcome, sweep:
     let show = |event: Event<'_>| match event {
         Event::Expensive(expensive) => cost::report(expensive, arguments.quiet),
         Event::FoldersSkipped(others) => {
-            output::hint(&format!("Other results are left unchanged ({}).", others.join("; ")))
+            output::hint(&format!("Other results are left unchanged. {}.", others.join("; ")))
         }
         Event::Reused(runs) => {
             output::hint(&format!("{runs} finished runs are reused from sweeps of the same name."))
@@ -210,16 +213,23 @@ fn execute(campaign: &Campaign, arguments: &Arguments) -> Result<Outcome, sweep:
 
 /// The commands that are useful after a sweep: a look at the run that was kept, or the best
 /// configuration beside its baseline.
-fn useful_next(outcome: &Outcome, arguments: &Arguments) -> Vec<String> {
+fn useful_next(campaign: &Campaign, outcome: &Outcome, arguments: &Arguments) -> Vec<String> {
     if let Some(keep) = &arguments.keep {
         return vec![format!("hms plot {}", quoted(keep))];
     }
     let folder = quoted(&outcome.overview.folder);
     let summary = &outcome.overview.summary;
+
+    // The sweep ranks by its first objective, so the test is of that one too.
+    let objective = (campaign.objectives.first())
+        .and_then(|figure| presets::objective(&figure.name))
+        .map(|definition| format!(" --objective {}", definition.name))
+        .unwrap_or_default();
+
     let with_baseline = |place: &usize| Some((summary.configurations[*place].baseline?, *place));
     match summary.ranking.iter().find_map(with_baseline) {
         Some((baseline, best)) if outcome.is_complete => vec![
-            format!("hms compare {folder}@{baseline} {folder}@{best}"),
+            format!("hms compare {folder}@{baseline} {folder}@{best}{objective}"),
             format!("hms plot {folder}"),
         ],
         // Where runs are missing, the last message says how to continue.
