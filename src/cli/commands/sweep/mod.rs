@@ -10,7 +10,6 @@ use hms_lab::sweep::{self, Event, Outcome, Shortfall};
 use hms_study::campaign::distributed::Slice;
 use hms_study::campaign::{self, Campaign};
 use hms_study::presets;
-use hms_study::presets;
 
 use crate::built_in::{self, Kind};
 use crate::failure::Failure;
