@@ -1,8 +1,9 @@
 //! Deterministic discrete-event simulation of clusters, generic over the `Machine` that runs on
 //! each node.
 
-// A build of the whole workspace takes the unit tests from `tests/libraries`.
-#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(any(doctest, rust_analyzer)))))]
+// A build of the whole workspace takes the unit tests from `tests/libraries`. A plain `cfg` would
+// hide the examples from rustdoc too.
+#![cfg_attr(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer)), cfg(false))]
 
 pub mod call;
 pub mod cluster;

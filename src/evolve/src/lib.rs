@@ -50,8 +50,9 @@
 //! of 20 loses an end of NSGA-III's Pareto front, and on FDA3, one change of 48 takes eleven
 //! generations to follow instead of ten.
 
-// A build of the whole workspace takes the unit tests from `tests/libraries`.
-#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(any(doctest, rust_analyzer)))))]
+// A build of the whole workspace takes the unit tests from `tests/libraries`. A plain `cfg` would
+// hide the examples from rustdoc too.
+#![cfg_attr(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer)), cfg(false))]
 
 pub mod algorithms;
 mod eigen;

@@ -51,8 +51,9 @@
 //! - A change has no dry run, since a cluster cannot be forked.
 //! - Hosts do not report a lack of cores, so `shedding.cpu_margin` does not act.
 #![cfg(target_os = "linux")]
-// A build of the whole workspace takes the unit tests from `tests/libraries`.
-#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(any(doctest, rust_analyzer)))))]
+// A build of the whole workspace takes the unit tests from `tests/libraries`. A plain `cfg` would
+// hide the examples from rustdoc too.
+#![cfg_attr(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer)), cfg(false))]
 
 mod agent;
 mod child;

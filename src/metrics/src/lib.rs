@@ -32,8 +32,9 @@
 //! The crate is deterministic: it has no clock, thread, file, socket or environment. Time is handed
 //! in, and what has to survive a crash is handed out as bytes.
 
-// A build of the whole workspace takes the unit tests from `tests/libraries`.
-#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(any(doctest, rust_analyzer)))))]
+// A build of the whole workspace takes the unit tests from `tests/libraries`. A plain `cfg` would
+// hide the examples from rustdoc too.
+#![cfg_attr(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer)), cfg(false))]
 
 mod analysis;
 mod collector;

@@ -51,8 +51,9 @@
 //! is harmless with check-quorum. Two features are off by default: lease reads, which trust clock
 //! rates, and relays, which route messages to a silent server through others.
 
-// A build of the whole workspace takes the unit tests from `tests/libraries`.
-#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(any(doctest, rust_analyzer)))))]
+// A build of the whole workspace takes the unit tests from `tests/libraries`. A plain `cfg` would
+// hide the examples from rustdoc too.
+#![cfg_attr(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer)), cfg(false))]
 
 pub mod advice;
 pub mod configuration;

@@ -33,8 +33,9 @@
 //! carries out [`Effect`]s. The crate is deterministic: it has no clock, thread, file, socket or
 //! environment.
 
-// A build of the whole workspace takes the unit tests from `tests/libraries`.
-#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(any(doctest, rust_analyzer)))))]
+// A build of the whole workspace takes the unit tests from `tests/libraries`. A plain `cfg` would
+// hide the examples from rustdoc too.
+#![cfg_attr(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer)), cfg(false))]
 
 mod aspect;
 mod comparison;

@@ -12,8 +12,9 @@
 //! 3. [`Trial::read`], with which `run` ends, joins the records into [`Incident`]s, runs the
 //!    [`checkers`], and computes each [`ObjectiveKind`]. A live run enters here by [`Trial::judge`].
 
-// A build of the whole workspace takes the unit tests from `tests/libraries`.
-#![cfg(not(all(test, feature = "unit-tests-elsewhere", not(any(doctest, rust_analyzer)))))]
+// A build of the whole workspace takes the unit tests from `tests/libraries`. A plain `cfg` would
+// hide the examples from rustdoc too.
+#![cfg_attr(all(test, feature = "unit-tests-elsewhere", not(rust_analyzer)), cfg(false))]
 
 pub mod canary;
 pub mod checkers;
