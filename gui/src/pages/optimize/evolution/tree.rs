@@ -21,6 +21,9 @@ const STRIP: f32 = 34.0;
 const REACH: f32 = 14.0;
 /// With more candidates, the dropped ones are small squares, which are quicker to draw.
 const DOTS_MAX: usize = 1_000;
+/// With more links between ancestors, only those of the lineage are curves. The others would cover
+/// it, and take most of a frame.
+const CURVES_MAX: usize = 200;
 
 /// Draws the card. Returns the candidate that the user has chosen.
 pub(super) fn ui(
@@ -193,7 +196,21 @@ impl<'a> Chart<'a> {
 
     fn draw_ancestry(&self, ui: &Ui, selected: usize) {
         let (painter, colors) = (ui.painter(), Colors::of(ui));
-        let links = self.evolution.ancestry(selected, self.objective);
+        let mut links = self.evolution.ancestry(selected, self.objective);
+        if links.len() > CURVES_MAX {
+            let faint = Stroke::new(1.0, colors.accent.gamma_multiply(0.2));
+            painter.extend(links.iter().map(|link| Shape::line_segment(self.ends(link), faint)));
+
+            let lineage = self.evolution.lineage(selected);
+            let steps = Vec::from_iter(
+                lineage.windows(2).map(|pair| [pair[0], pair[1]].map(|at| self.position(at))),
+            );
+            links.retain(|link| {
+                let [from, to] = self.ends(link);
+                steps.iter().any(|step| step[0] == from && step[1].distance_sq(to) < 0.01)
+            });
+        }
+
         for link in &links {
             painter.line(self.scatter.line(link), Stroke::new(1.8, colors.accent));
         }
@@ -221,6 +238,11 @@ impl<'a> Chart<'a> {
         };
         painter.circle_filled(self.position(selected), 11.0, color.gamma_multiply(0.2));
         dot(self.position(selected), color);
+    }
+
+    /// Where a link begins and ends on the screen.
+    fn ends(&self, link: &[[f64; 2]]) -> [Pos2; 2] {
+        [link[0], link[link.len() - 1]].map(|point| self.scatter.position(point))
     }
 
     /// Writes why a candidate is unsafe beside it, on the side that has more room.
