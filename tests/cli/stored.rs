@@ -6,6 +6,8 @@
 //! | `results-02af012d.tar.gz` | 02af012d | the same three |
 //! | `results-76e678f1.tar.gz` | 76e678f1 | the same three, a half-run plan of the sweep, and the export of the search `reads` |
 //! | `results-3afab48b.tar.gz` | 3afab48b | the same three, a run with a script for every decision, and a search that was interrupted |
+//! | `results-8ab3d5af.tar.gz` | 8ab3d5af | the same three, the run with pushes and alerts; a bundle of the sweep, and a search that was interrupted |
+//! | `haproxy-8ab3d5af.tar.gz` | 8ab3d5af | an import with its lock, and a search whose files and patch have another queue timeout than it measured; its log of trials is cut short |
 //! | `searches-76e678f1.tar.gz` | 76e678f1 | two searches of a scenario under Istio, which recommend retries |
 //! | `imports-33ff8902.tar.gz` | 33ff8902 | the tutorial's import with its lock, a review and a search of it, and a search with two objectives |
 //! | `bundle` | 02af012d | a complete plan |
@@ -45,12 +47,13 @@ fn extracted(name: &str) -> Bench {
 }
 
 /// For each release, a folder to work in with the stored folder of this name.
-fn releases(name: &str) -> [Bench; 4] {
+fn releases(name: &str) -> [Bench; 5] {
     [
         stored(name),
         extracted("results-02af012d"),
         extracted("results-76e678f1"),
         extracted("results-3afab48b"),
+        extracted("results-8ab3d5af"),
     ]
 }
 
@@ -86,6 +89,7 @@ fn a_stored_run_is_exported_with_columns_that_came_later_empty() {
         "144c414235eb4652",
         "5f1f16fc3d10bca9",
         "5f1f16fc3d10bca9",
+        "7fca41b9ac33a0ec",
     ]) {
         for table in ["runs", "loads", "latencies", "incidents", "series", "events"] {
             let text = bench.hms(&["export", "run", "--table", table]).ok().to_owned();
@@ -295,7 +299,7 @@ fn a_replay_that_differs_says_how_to_install_the_program_of_the_run() {
 
 #[test]
 fn the_input_files_of_every_release_are_accepted() {
-    for commit in ["4d428a0", "02af012d", "76e678f1", "3afab48b"] {
+    for commit in ["4d428a0", "02af012d", "76e678f1", "3afab48b", "8ab3d5af"] {
         let bench = extracted(&format!("experiments-{commit}"));
         let files = toml_files(&bench.path("experiments"));
         assert!(files.len() > 60, "{commit}");
@@ -487,4 +491,67 @@ fn an_interrupted_search_of_a_release_has_its_tables_and_continues_from_its_best
     assert!(history.ok().lines().any(is_inherited), "{best}\n{}", history.stdout);
     assert_eq!(json_of(&bench, &resume)["trials_run"], 0);
     assert_eq!(answer["verdict"], "confirmed", "{answer:#}");
+}
+
+#[test]
+fn a_stored_run_keeps_its_pushes_and_alerts() {
+    let bench = extracted("results-8ab3d5af");
+    let rows = |table| -> Vec<serde_json::Value> {
+        let ended = bench.hms(&["export", "run", "--table", table, "--format", "jsonl"]);
+        ended.ok().lines().map(|line| line.parse().unwrap()).collect()
+    };
+
+    let changes = rows("changes");
+    assert_eq!(changes.len(), 2);
+    assert_eq!(changes[0]["name"], "fewer attempts");
+    assert_eq!(changes[0]["state"], "paused");
+
+    let mut pages = rows("alerts");
+    pages.retain(|alert| alert["receiver"] == "pager");
+    assert_eq!(pages.len(), 3);
+    assert!(pages.iter().all(|alert| alert["cause"] == "node down"), "{pages:?}");
+}
+
+#[test]
+fn a_stored_bundle_of_a_sweep_unpacks_to_its_results() {
+    let bench = extracted("results-8ab3d5af");
+    bench.hms(&["bundle", "sweep.zip", "--unpack", "--out", "unpacked"]).ok();
+    let runs = |folder| bench.hms(&["export", folder, "--table", "runs"]).ok().to_owned();
+    assert!(runs("unpacked").contains(",7ae89c7f93021715,4754,"));
+    assert_eq!(runs("unpacked"), runs("sweep"));
+}
+
+#[test]
+fn a_search_that_was_interrupted_with_a_leader_has_its_tables_and_is_completed() {
+    let bench = extracted("results-8ab3d5af");
+    let history = || bench.hms(&["export", "unfinished", "--table", "history"]).ok().to_owned();
+    let leader = "supervisor.start_patience = 0.1";
+    assert!(history().contains(leader));
+    bench.hms(&["export", "unfinished", "--to", "haproxy"]).fails(2, &["has not ended"]);
+    json_of(&bench, "run stalls.toml --stack unfinished/best/so-far.toml --out run-so-far");
+
+    let search = "evolve stalls.toml --genes supervisor --trials 100 --no-stress";
+    let answer = json_of(&bench, &format!("{search} --out unfinished --resume"));
+    assert_eq!(answer["verdict"], "confirmed", "{answer:#}");
+    assert!(history().contains(leader));
+}
+
+#[test]
+fn a_stored_import_of_haproxy_is_unchanged_by_its_lock() {
+    let bench = extracted("haproxy-8ab3d5af");
+    assert_eq!(json_of(&bench, "review store.toml --with haproxy.cfg")["verdict"], "unchanged");
+}
+
+#[test]
+fn a_stored_search_has_measured_another_queue_timeout_than_it_wrote() {
+    let bench = extracted("haproxy-8ab3d5af");
+    let read = |name| fs::read_to_string(bench.path(name)).unwrap();
+    assert!(read("queue/report.md").contains("timeout queue 750ms"));
+    assert!(read("queue/best/recommended.toml").contains("queue_timeout = \"2s\""));
+    assert!(read("released.diff").contains("timeout queue 2s"));
+
+    let finalists = bench.hms(&["export", "queue", "--table", "front", "--format", "jsonl"]);
+    let winner: serde_json::Value = finalists.ok().lines().next().unwrap().parse().unwrap();
+    assert_eq!(winner["chosen"], "winner");
+    assert!(winner["overrides"].as_str().unwrap().contains("queue_timeout = \"750ms\""));
 }
