@@ -7,9 +7,9 @@ use hms_machine::protocol::Protocol;
 use hms_settings::Part::{NginxServer, NginxUpstream};
 
 use super::export_locations::{Locations, is_of_location};
-use super::routes;
 use super::services::{self, Service, has_word};
 use super::syntax::Directive;
+use super::{includes, routes};
 use super::{parse_all, read, recognize};
 use crate::error::BadInput;
 use crate::settings::directives::{Edits, indentation};
@@ -83,12 +83,12 @@ impl Editor<'_> {
     fn write_upstream(&mut self) {
         let service = self.service;
         let Some(upstream) = service.upstream else {
-            for key in ["balancing.", "passive_check.", "connections."] {
-                let reason = "it needs an `upstream` block, and the location names an address";
-                self.target.reject(key, reason, self.export);
-            }
-            return;
+            return self
+                .reject_all("it needs an `upstream` block, and the location names an address");
         };
+        if let Some(include) = upstream.unread {
+            return self.reject_all(&includes::missing(include));
+        }
         if service.method().is_some_and(|method| matches!(method.word(0), "ip_hash" | "hash")) {
             let reason = "the upstream hashes, and this would remove its session affinity";
             self.target.reject("balancing.choice", reason, self.export);
@@ -110,6 +110,12 @@ impl Editor<'_> {
             (Some(new), None) => add_after(self.edits, upstream.block, &format!("{new};")),
         }
         self.write_servers();
+    }
+
+    fn reject_all(&mut self, reason: &str) {
+        for key in ["balancing.", "passive_check.", "connections."] {
+            self.target.reject(key, reason, self.export);
+        }
     }
 
     /// Lets the worker processes count failures and connections together, as simulated.

@@ -136,6 +136,11 @@ impl Locations<'_> {
             reached.extend(passage.taken.into_iter().chain(passage.undecided));
         }
         positions.retain(|at| reached.contains(at));
+        if let Err(reason) =
+            positions.iter().try_for_each(|at| self.all.check_is_read(&routes[*at].0))
+        {
+            KEYS.iter().for_each(|key| target.reject(key, &reason, self.export));
+        }
         positions
     }
 
@@ -321,7 +326,7 @@ impl Locations<'_> {
         route: &Route<'_>,
         need: &Need<'_>,
         all: &[Need<'_>],
-    ) -> Result<String, &'static str> {
+    ) -> Result<String, String> {
         let wire = need.wire();
         let path = wire.path.as_deref().unwrap_or("");
         let expression = expression_of(path).ok_or("it has no plain `path`")?;
@@ -335,21 +340,28 @@ impl Locations<'_> {
         };
         let outer = Pattern::of(route.location);
         if all.iter().any(is_endangered) || matches!(outer, Pattern::Exact(_)) {
-            return Err("another operation has the same path, and a location takes all methods");
-        }
-        if !self.all.is_inherited_whole(route) {
             return Err(
-                "that changes the path, or has directives such as `if` that are not inherited",
+                "another operation has the same path, and a location takes all methods".into()
             );
         }
+        self.all.check_inheritance(route)?;
         if self.all.leads_to(route, path) != Some(true) || self.all.has_rival(route, path) {
-            return Err("another location may take some of its requests");
+            return Err("another location may take some of its requests".into());
         }
 
         // With `= /books/`, nginx would redirect `/books`. An expression can only hold expressions.
         let is_exact =
             !path.ends_with('/') && !path.split('/').any(is_parameter) && !outer.is_expression();
-        Ok(if is_exact { format!("= {path}") } else { format!("~ {expression}") })
+        if is_exact {
+            return Ok(format!("= {path}"));
+        }
+        match self.all.reader_of_captures(route) {
+            Some(reader) => Err(format!(
+                "a new expression would empty the capture that {} reads: give that a name",
+                reader.place()
+            )),
+            None => Ok(format!("~ {expression}")),
+        }
     }
 
     /// Adds a location at the end of another, so that earlier expressions keep their requests.

@@ -133,6 +133,53 @@ fn no_location_is_added_that_would_repeat_a_write_or_handle_a_request_differentl
     }
 }
 
+#[test]
+fn nothing_is_written_where_an_unread_file_may_apply() {
+    let calls = ["GET /files/{name}", "PUT /name"].map(request);
+    let include = "include snippets/rules.conf;";
+    for (in_root, in_server) in [(PASS, include), (&format!("{PASS} {include}"), "")] {
+        let [site] = site(in_root, in_server);
+        let with = |name, text| [site.clone(), source(name, text)];
+        for files in [with("other.conf", "deny 10.0.0.1;"), with("rules.conf", "<rules/>")] {
+            for calls in [&calls[..], &calls[..1]] {
+                let export = export_retries_of_reads(&files, calls);
+                assert!(export.files.is_empty() && export.applied.is_empty(), "{export:?}");
+                assert!(
+                    export.unsupported[0].reason.contains("`snippets/rules.conf` was not read")
+                );
+            }
+        }
+
+        let rules = with("rules.conf", "location ~ /\\.\n{ deny all; }");
+        assert_eq!(export_retries_of_reads(&rules, &calls).files, []);
+        let headers = with("rules.conf", "proxy_set_header Host $host;");
+        assert_eq!(export_retries_of_reads(&headers, &calls).unsupported, []);
+    }
+}
+
+#[test]
+fn a_file_does_not_stand_in_for_one_of_its_name_in_another_folder() {
+    let [site] = site(PASS, "include a/rules.conf; include b/rules.conf;");
+    let files = [site, source("etc/a/rules.conf", "deny 10.0.0.1;")];
+    let export = export_retries_of_reads(&files, &[request("GET /")]);
+    assert!(export.unsupported[0].reason.contains("`b/rules.conf` was not read"), "{export:?}");
+}
+
+#[test]
+fn no_location_is_added_that_would_lose_a_capture_or_an_unknown_directive() {
+    let calls = ["GET /files/{name}", "PUT /name"].map(request);
+    for (locations, reason) in [
+        ("location ~ ^/(files|name)(/[^/]+)? { proxy_set_header Name $2; PASS }", "capture"),
+        ("proxy_set_header Name ${1}; location ~ ^/(files|name) { PASS }", "capture"),
+        ("location ~ ^/ { js_content main.check; PASS }", "`js_content`"),
+        ("location ~ ^/ { unheard_of on; PASS }", "`unheard_of`"),
+    ] {
+        let export = export_retries_of_reads(&site("return 404;", locations), &calls);
+        assert!(export.files.is_empty() && export.applied.is_empty(), "{export:?}");
+        assert!(export.unsupported[0].reason.contains(reason), "{export:?}");
+    }
+}
+
 #[cfg(unix)]
 mod real {
     use std::fs;

@@ -2,23 +2,11 @@
 //!
 //! Source: `ngx_http_core_find_location` and the documentation of `location` and `proxy_pass`.
 
+use super::includes;
 use super::routes::{Route, Routes, is_setting};
 use super::services::{Service, has_word};
 use super::syntax::Directive;
 use crate::settings::paths::{compare, is_found, typical};
-
-/// The beginnings of the directives that a nested location does not inherit.
-const NOT_INHERITED: [&str; 9] = [
-    "break",
-    "content_by_",
-    "if",
-    "js_content",
-    "limit_except",
-    "return",
-    "rewrite",
-    "set",
-    "try_files",
-];
 
 /// The paths that a location takes.
 #[derive(Clone, Copy, Debug)]
@@ -100,7 +88,7 @@ impl Passage {
 
 impl Route<'_> {
     /// What its `proxy_pass` has in place of the matched part of a path, if anything.
-    fn replacement(&self) -> Option<&str> {
+    pub(super) fn replacement(&self) -> Option<&str> {
         let (_, address) = self.pass.word(1).split_once("://")?;
         let address = address.trim_end_matches("$request_uri");
         // A variable at the start or after a colon stands for the host or the port.
@@ -133,14 +121,35 @@ impl<'a> Routes<'a> {
         Some(pattern.matches(&requested)? && self.select(route, &requested, None) == route.block)
     }
 
-    /// A location, and the blocks around it up to its server.
+    /// A location, and the blocks around it.
     pub(super) fn ancestry(&self, route: &Route<'_>) -> impl Iterator<Item = usize> {
         std::iter::successors(Some(route.block), |block| self.blocks[*block].parent)
     }
 
+    /// The server of a location, or else its file.
+    pub(super) fn server_of(&self, route: &Route<'_>) -> usize {
+        let mut around = self.ancestry(route);
+        around.find(|block| self.blocks[*block].kind != "location").unwrap_or(route.block)
+    }
+
+    /// Fails with cause and fix unless every file that can apply to a location was read.
+    pub(super) fn check_is_read(&self, route: &Route<'_>) -> Result<(), String> {
+        if let Some(include) = self.ancestry(route).find_map(|block| self.blocks[block].unread) {
+            return Err(includes::missing(include));
+        }
+        if self.blocks[self.server_of(route)].kind != "server" {
+            return Err(format!(
+                "the `server` around the location at {} was not read: give the file that includes \
+                 this one",
+                route.location.place()
+            ));
+        }
+        Ok(())
+    }
+
     /// The block that handles a path in the server of `route`, if the location `without` is gone.
     fn select(&self, route: &Route<'_>, path: &str, without: Option<usize>) -> usize {
-        self.select_in(self.ancestry(route).last().unwrap_or(route.block), path, without).0
+        self.select_in(self.server_of(route), path, without).0
     }
 
     /// Likewise within a block, and whether that ends the search.
@@ -171,16 +180,6 @@ impl<'a> Routes<'a> {
             Some(inner) => (self.select_in(inner, path, without).0, true),
             None => (selected, false),
         }
-    }
-
-    /// Whether a location within this one would handle requests in the same way.
-    pub(super) fn is_inherited_whole(&self, route: &Route<'_>) -> bool {
-        let mut names = self.blocks[route.block].directives.iter().map(|own| own.word(0));
-        // The match of an inner expression replaces the captures of an outer one.
-        let mut words = self.blocks[route.block].directives.iter().flat_map(|own| &own.words);
-        route.replacement().is_none()
-            && !words.any(|word| word.text.contains("$1"))
-            && !names.any(|name| NOT_INHERITED.iter().any(|start| name.starts_with(start)))
     }
 
     /// Whether a location for this template within `route` could take requests from another, which
@@ -214,7 +213,12 @@ impl<'a> Routes<'a> {
 
         let block = &self.blocks[route.block];
         if block.parent == Some(otherwise) {
-            return self.is_inherited_whole(original).then(|| vec![route.pass]);
+            return {
+                let is_expression = Pattern::of(route.location).is_expression();
+                let loses_captures = is_expression && self.reader_of_captures(original).is_some();
+                (self.check_inheritance(original).is_ok() && !loses_captures)
+                    .then(|| vec![route.pass])
+            };
         }
         if block.parent != self.blocks[otherwise].parent {
             return None;

@@ -11,9 +11,11 @@
 mod calls;
 mod export;
 mod export_locations;
+mod includes;
 #[cfg(test)]
 mod location_tests;
 mod locations;
+mod nesting;
 mod routes;
 mod services;
 mod shared_lines;
@@ -40,6 +42,13 @@ use crate::error::BadInput;
 use crate::note::NoteKind;
 use crate::source::Source;
 
+/// The directives that mark an included file. One that ends with `_` stands for all that begin so.
+const SNIPPET_DIRECTIVES: &str = "access_log add_header allow auth_ client_ deny error_page expires \
+    fastcgi_ grpc_ gzip gzip_ include limit_ listen location map more_ proxy_ real_ip_ resolver \
+    rewrite root scgi_ server_name server_tokens set_real_ip_from ssl_ try_files uwsgi_";
+/// A larger file is not parsed only to see whether it is a snippet.
+const SNIPPET_BYTES_MAX: usize = 1 << 20;
+
 /// Whether the file has a block or a directive of nginx, and is no YAML, JSON or script that only
 /// quotes one.
 pub(super) fn recognize(source: &Source) -> bool {
@@ -59,7 +68,32 @@ pub(super) fn recognize(source: &Source) -> bool {
         }
         _ => false,
     };
-    begins_with_directive && !super::haproxy::recognize(source) && lines.any(is_known)
+    begins_with_directive
+        && !super::haproxy::recognize(source)
+        && (lines.any(is_known) || is_snippet(source))
+}
+
+/// Whether the file is made to be included in a server or a location, as `proxy_params` is.
+fn is_snippet(source: &Source) -> bool {
+    let is_known = |directive: &Directive<'_>| {
+        let name = directive.word(0);
+        let is_like =
+            |known: &str| name == known || (known.ends_with('_') && name.starts_with(known));
+        match name {
+            "if" => directive.word(1).starts_with('(') && directive.word(1).contains('$'),
+            "return" => directive.word(1).parse::<u16>().is_ok_and(|status| status >= 200),
+            "set" => directive.word(1).starts_with('$'),
+            _ => SNIPPET_DIRECTIVES.split(' ').any(is_like),
+        }
+    };
+    let is_plain = |directive: &Directive<'_>| {
+        directive.word(0).chars().all(|sign| sign.is_ascii_alphanumeric() || sign == '_')
+            && directive.word(1) != "="
+            || directive.word(0) == "location"
+    };
+    source.text.len() <= SNIPPET_BYTES_MAX
+        && syntax::parse(source)
+            .is_ok_and(|top| top.iter().all(is_plain) && top.iter().any(is_known))
 }
 
 fn first_word(line: &str) -> &str {

@@ -4,13 +4,14 @@
 //! that has no `http` block is read as if it stood in the first one.
 
 use hms_machine::sort::SharedSort;
-use hms_machine::sorted::SortedMap;
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_settings::Part::NginxLocation;
 
+use super::includes;
 use super::locations::Pattern;
 use super::syntax::{DEPTH_MAX, Directive};
 use crate::error::BadInput;
-use crate::note::NoteKind;
+use crate::note::{Note, NoteKind};
 use crate::settings::SystemSettings;
 use crate::settings::recorder::note;
 
@@ -74,14 +75,20 @@ pub(super) struct Upstream<'a> {
     pub(super) block: &'a Directive<'a>,
     /// Its directives, with those of included files.
     pub(super) directives: Vec<&'a Directive<'a>>,
+    /// Its first `include` of a file that was not read.
+    pub(super) unread: Option<&'a Directive<'a>>,
 }
 
 /// A file, a server, a location or another block that passes directives on.
 #[derive(Debug)]
 pub(super) struct Block<'a> {
+    /// The name of its directive; empty for a file.
+    pub(super) kind: &'a str,
     /// Its directives, with those of included files.
     pub(super) directives: Vec<&'a Directive<'a>>,
-    /// For a location, the position of the block in which it stands.
+    /// Its first `include` of a file that was not read, and that may apply to its locations.
+    pub(super) unread: Option<&'a Directive<'a>>,
+    /// The position of the block in which it stands, up to `http`.
     pub(super) parent: Option<usize>,
     /// The locations that stand directly in it, with their positions.
     pub(super) locations: Vec<(usize, Pattern<'a>)>,
@@ -113,8 +120,11 @@ pub(super) fn resolve<'a>(
     files: &'a [File<'a>],
     found: &mut SystemSettings,
 ) -> Result<Routes<'a>, BadInput> {
+    let mut patterns = SortedSet::new();
+    files.iter().for_each(|(_, top)| includes::patterns(top, &mut patterns));
     let mut walker = Walker {
         files,
+        patterns,
         is_included: vec![false; files.len()],
         matches: SortedMap::new(),
         visited: 0,
@@ -128,8 +138,8 @@ pub(super) fn resolve<'a>(
     order.shared_sort_by_key(|index| ["http", "server", "location"].map(|name| !has(*index, name)));
     for index in order {
         if !walker.is_included[index] {
-            let inherited = walker.http.filter(|_| !has(index, "http")).unwrap_or_default();
-            walker.walk(&files[index].1, None, inherited, 0)?;
+            let (parent, inherited) = walker.http.filter(|_| !has(index, "http")).unzip();
+            walker.walk(&files[index].1, None, parent, inherited.unwrap_or_default(), 0)?;
         }
     }
     Ok(walker.result)
@@ -138,11 +148,12 @@ pub(super) fn resolve<'a>(
 struct Walker<'a, 'b> {
     files: &'a [File<'a>],
     is_included: Vec<bool>,
+    patterns: SortedSet<&'a str>,
     /// The files of each pattern of `include`.
     matches: SortedMap<&'a str, Vec<usize>>,
     visited: usize,
-    /// What the first `http` block passes on.
-    http: Option<Inherited<'a>>,
+    /// The position of the first `http` block, and what it passes on.
+    http: Option<(usize, Inherited<'a>)>,
     result: Routes<'a>,
     found: &'b mut SystemSettings,
 }
@@ -152,11 +163,28 @@ impl<'a> Walker<'a, '_> {
         &mut self,
         block: &'a [Directive<'a>],
         owner: Option<&'a Directive<'a>>,
+        parent: Option<usize>,
         mut inherited: Inherited<'a>,
         depth: usize,
     ) -> Result<(), BadInput> {
+        let position = self.result.blocks.len();
+        let kind = owner.map_or("", |owner| owner.word(0));
         let mut directives = Vec::new();
-        self.expand(block, depth, &mut directives)?;
+        let mut unread = Vec::new();
+        self.expand(block, depth, &mut directives, &mut unread)?;
+        // Outside a server, a folder such as `conf.d` has other sites, and is often empty.
+        unread.retain(|include| {
+            !matches!(kind, "" | "http") || !includes::is_wildcard(include.word(1))
+        });
+        for include in &unread {
+            let text = format!(
+                "`{}` was not read, so an export edits no location to which it may apply: give it \
+                 with the other files",
+                include.word(1)
+            );
+            self.found.notes.push(Note::unknown(&text, include.place()));
+        }
+
         let mut is_local = [[false; MODELLED.len()]; MODULES.len()];
         // A directive applies to its whole block, also to what stands above it.
         for directive in &directives {
@@ -167,17 +195,22 @@ impl<'a> Walker<'a, '_> {
                 is_local[module][setting] = true;
             }
         }
-        if owner.is_some_and(|owner| owner.word(0) == "http") {
-            self.http.get_or_insert(inherited);
+        if kind == "http" {
+            self.http.get_or_insert((position, inherited));
         }
         let upgrades = directives.iter().any(|directive| {
             directive.word(0) == "proxy_set_header"
                 && directive.word(1).eq_ignore_ascii_case("upgrade")
         });
 
-        let position = self.result.blocks.len();
-        let own = Block { directives: directives.clone(), parent: None, locations: Vec::new() };
-        self.result.blocks.push(own);
+        self.result.blocks.push(Block {
+            kind,
+            directives: directives.clone(),
+            unread: unread.first().copied(),
+            parent: parent.filter(|_| kind != "http"),
+            locations: Vec::new(),
+        });
+        let parent = Some(position);
         for directive in directives {
             if is_remedy(directive) {
                 self.found.coverage.unread_remedies.insert(directive.place(), None);
@@ -186,16 +219,17 @@ impl<'a> Walker<'a, '_> {
                 ("location", ..) => {
                     let inner = self.result.blocks.len();
                     self.result.blocks[position].locations.push((inner, Pattern::of(directive)));
-                    self.walk(directive.children(), Some(directive), inherited, depth + 1)?;
-                    self.result.blocks[inner].parent = Some(position);
+                    self.walk(directive.children(), Some(directive), parent, inherited, depth + 1)?;
                 }
                 ("http" | "server" | "if" | "limit_except", ..) => {
-                    self.walk(directive.children(), Some(directive), inherited, depth + 1)?;
+                    self.walk(directive.children(), Some(directive), parent, inherited, depth + 1)?;
                 }
                 ("upstream", ..) => {
                     let mut directives = Vec::new();
-                    self.expand(directive.children(), depth + 1, &mut directives)?;
-                    self.result.upstreams.push(Upstream { block: directive, directives });
+                    let mut unread = Vec::new();
+                    self.expand(directive.children(), depth + 1, &mut directives, &mut unread)?;
+                    let unread = unread.first().copied();
+                    self.result.upstreams.push(Upstream { block: directive, directives, unread });
                 }
                 (_, Some((module, "pass")), Some(location)) if location.word(0) == "location" => {
                     self.result.routes.push(Route {
@@ -229,11 +263,13 @@ impl<'a> Walker<'a, '_> {
     }
 
     /// Lists the directives of a block, with those of included files in the place of `include`.
+    /// `unread` gets the includes of other files.
     fn expand(
         &mut self,
         block: &'a [Directive<'a>],
         depth: usize,
         directives: &mut Vec<&'a Directive<'a>>,
+        unread: &mut Vec<&'a Directive<'a>>,
     ) -> Result<(), BadInput> {
         for directive in block {
             self.visited += 1;
@@ -250,8 +286,8 @@ impl<'a> Walker<'a, '_> {
             }
             let files = self.files;
             let pattern = directive.word(1);
-            let matching = || (0..files.len()).filter(|at| names_file(pattern, files[*at].0));
-            let matching = self.matches.entry(pattern).or_insert_with(|| matching().collect());
+            let matching = || includes::files_of(pattern, &self.patterns, files);
+            let matching = self.matches.entry(pattern).or_insert_with(matching);
             // A file that seems to include itself means one of the same name in another folder.
             let others = matching.iter().filter(|at| files[**at].0 != directive.source.name);
             let matching = Vec::from_iter(others.copied());
@@ -260,10 +296,11 @@ impl<'a> Walker<'a, '_> {
                 let text = "an `include` of files that were not given, or that have no settings";
                 self.ignore(directive, text.to_owned());
                 self.found.coverage.unread_remedies.insert(directive.place(), None);
+                unread.push(directive);
             }
             for index in matching {
                 self.is_included[index] = true;
-                self.expand(&files[index].1, depth + 1, directives)?;
+                self.expand(&files[index].1, depth + 1, directives, unread)?;
             }
         }
         Ok(())
@@ -300,20 +337,4 @@ fn modelled(name: &str) -> Option<usize> {
 fn split_module<'a>(directive: &'a Directive<'_>) -> Option<(usize, &'a str)> {
     let (prefix, name) = directive.word(0).split_once('_')?;
     Some((MODULES.iter().position(|module| *module == prefix)?, name))
-}
-
-/// Whether an `include` can mean this file. Users keep their files elsewhere than nginx does, so
-/// only the file's name is compared, and for a pattern with `*` its folder too.
-fn names_file(pattern: &str, path: &str) -> bool {
-    let mut wanted = pattern.rsplit('/');
-    let mut parts = path.rsplit(['/', '\\']);
-    let pattern = wanted.next().unwrap_or("");
-    let name = parts.next().unwrap_or("");
-    match pattern.split_once('*') {
-        Some((start, end)) => {
-            name.strip_prefix(start).is_some_and(|rest| rest.ends_with(end))
-                && wanted.next().is_none_or(|folder| parts.next() == Some(folder))
-        }
-        None => pattern == name,
-    }
 }

@@ -1,0 +1,70 @@
+//! Decides which of the given files an `include` means.
+//!
+//! Users keep their files elsewhere than nginx does, so only the ends of paths are compared.
+
+use hms_machine::sorted::SortedSet;
+
+use super::routes::File;
+use super::syntax::Directive;
+
+/// The patterns of all includes.
+pub(super) fn patterns<'a>(directives: &'a [Directive<'a>], found: &mut SortedSet<&'a str>) {
+    for directive in directives {
+        if directive.word(0) == "include" {
+            found.insert(directive.word(1));
+        }
+        patterns(directive.children(), found);
+    }
+}
+
+/// The positions of the files that a pattern means, in the order in which nginx reads them. Where
+/// files or patterns share a name, those belong together that share the most folders.
+pub(super) fn files_of(pattern: &str, all: &SortedSet<&str>, files: &[File<'_>]) -> Vec<usize> {
+    let named: SortedSet<(&str, usize)> = (files.iter().map(|(path, _)| *path).zip(0..))
+        .filter(|(path, _)| names_file(pattern, path))
+        .collect();
+    let best = named.iter().map(|(path, _)| shared_folders(pattern, path)).max();
+
+    let is_meant = |path: &str| {
+        let shared = shared_folders(pattern, path);
+        let fits_better = |other: &&str| {
+            !is_wildcard(other) && names_file(other, path) && shared_folders(other, path) > shared
+        };
+        is_wildcard(pattern) || (Some(shared) == best && !all.iter().any(fits_better))
+    };
+    named.iter().filter(|(path, _)| is_meant(path)).map(|(_, position)| *position).collect()
+}
+
+pub(super) fn is_wildcard(pattern: &str) -> bool {
+    pattern.contains('*')
+}
+
+/// Whether a pattern has the name of a file, and with `*` its folder too.
+pub(super) fn names_file(pattern: &str, path: &str) -> bool {
+    let mut wanted = pattern.rsplit('/');
+    let mut parts = path.rsplit(['/', '\\']);
+    let pattern = wanted.next().unwrap_or("");
+    let name = parts.next().unwrap_or("");
+    match pattern.split_once('*') {
+        Some((start, end)) => {
+            name.strip_prefix(start).is_some_and(|rest| rest.ends_with(end))
+                && wanted.next().is_none_or(|folder| parts.next() == Some(folder))
+        }
+        None => pattern == name,
+    }
+}
+
+fn shared_folders(pattern: &str, path: &str) -> usize {
+    let folders = pattern.rsplit('/').zip(path.rsplit(['/', '\\'])).skip(1);
+    folders.take_while(|(wanted, given)| wanted == given).count()
+}
+
+/// Why nothing can be written where this `include` applies, and what helps.
+pub(super) fn missing(include: &Directive<'_>) -> String {
+    format!(
+        "`{}` was not read, which {} includes: give it with the other files, or put its lines in \
+         the place of the `include`",
+        include.word(1).escape_debug(),
+        include.place()
+    )
+}
