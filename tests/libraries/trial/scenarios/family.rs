@@ -85,6 +85,34 @@ fn busy_workers_and_more_work_leave_the_traced_latency_as_it_is() {
 }
 
 #[test]
+fn few_workers_behind_round_robin_have_the_traced_mean_latency() {
+    let mean_latency = |replicas: u32, workers: u32| {
+        // Two workers in each replica are 60 % busy.
+        let rate = 6 * replicas;
+        let text = format!(
+            "version = 1
+            run = {{ duration = '900s', warmup = '5s', running = true }}
+            cluster = {{ nodes = 2 }}
+            load = [{{ service = 'pdf', arrivals = '{rate}/s', timeout = '10s' }}]
+            [[service]]
+            name = 'pdf'
+            replicas = {replicas}
+            workers = {workers}
+            work = '0.1ms'
+            wait = {{ kind = 'lognormal', median = '200ms', sigma = 0.35 }}
+            traced = {{ rate = '{rate}/s', replicas = {replicas}, peak = 20 }}"
+        );
+        let scenario = parse(&text, &|_| Err(String::new())).unwrap().scenario;
+        run(&scenario, "haproxy", 1).objective("latency_mean").unwrap()
+    };
+
+    for replicas in [2, 4, 6] {
+        let (ample, few) = (mean_latency(replicas, 100), mean_latency(replicas, 2));
+        assert!((few / ample - 1.0).abs() < 0.02, "{replicas} replicas: {few} against {ample}");
+    }
+}
+
+#[test]
 fn two_workers_get_the_service_time_of_the_closed_form() {
     let case = shop(&[("service[2].workers", "2")]).drawn(Seed(1)).unwrap();
     let time = case.services[2].operations[0].wait.as_ref().unwrap().mean() / 1e9;

@@ -1,7 +1,8 @@
 //! How much of a traced latency is queueing, for a given number of workers.
 //!
 //! The queueing is that of Erlang's C formula, corrected for the variability of arrivals and of
-//! service times as by Allen and Cunneen. Calls that come in batches queue for longer than this.
+//! service times as by Allen and Cunneen, and for regular arrivals as by Krämer and
+//! Langenbach-Belz (1976). Calls that come in batches queue for longer than this.
 
 /// Workers contradict the traces if queueing would be more than this share of the latency, or if
 /// the latency would grow by this share even without any wait.
@@ -22,8 +23,10 @@ pub struct Queue {
     pub latency: f64,
     /// The part of it that is neither work nor calls, and so can be queueing.
     pub wait: f64,
-    /// The mean of the squared coefficients of variation of arrival gaps and of latencies.
-    pub(crate) variability: f64,
+    /// The squared coefficient of variation of the gaps between arrivals; at most 1.
+    pub(crate) gap_spread: f64,
+    /// The same of the latencies.
+    pub(crate) latency_spread: f64,
     /// The work of a request divided by the CPU limit, and the mean of its square; 0 without one.
     pub(crate) limited_work: [f64; 2],
 }
@@ -36,7 +39,15 @@ impl Queue {
         if spare <= 0.0 {
             return f64::INFINITY;
         }
-        erlang_c(workers, offered) * held / spare * self.variability
+        if offered <= 0.0 {
+            return 0.0;
+        }
+
+        let if_exponential = erlang_c(workers, offered) * held / spare;
+        let spread = self.gap_spread + self.latency_spread;
+        // Requests that arrive evenly seldom meet, unless the workers are nearly always busy.
+        let regularity = (1.0 - self.gap_spread) * (1.0 - self.gap_spread) / spread;
+        if_exponential * spread / 2.0 * libm::exp(-2.0 / 3.0 * spare / offered * regularity)
     }
 
     /// For how long a request holds its worker: the latency less the queueing, which can only come

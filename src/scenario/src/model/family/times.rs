@@ -95,7 +95,9 @@ pub(crate) fn calm_queues(services: &[Service], shares: &[Vec<f64>]) -> Vec<Opti
             rate: service.traced.map_or(0.0, |traced| traced.rate / replicas),
             latency: 0.0,
             wait: in_bursts,
-            variability: 0.0,
+            // A balancer that takes turns gives a replica every n-th of the random arrivals.
+            gap_spread: 1.0 / replicas,
+            latency_spread: 0.0,
             limited_work: limited_work(service, &shares[index]),
         };
         let held_up = in_bursts + queue.throttling();
@@ -110,10 +112,8 @@ pub(crate) fn calm_queues(services: &[Service], shares: &[Vec<f64>]) -> Vec<Opti
             queue.wait += share * mean_wait(operation) / 1e9;
             latencies[index].push(times);
         }
-        // A balancer that takes turns makes the arrivals at each replica more regular.
-        let spread = square / (queue.latency * queue.latency) - 1.0;
-        queue.variability = f64::midpoint(1.0 / replicas, spread);
-        if queue.rate > 0.0 && spread.is_finite() && queue.wait.is_finite() {
+        queue.latency_spread = square / (queue.latency * queue.latency) - 1.0;
+        if queue.rate > 0.0 && queue.latency_spread.is_finite() && queue.wait.is_finite() {
             queues[index] = Some(queue);
         }
     }
