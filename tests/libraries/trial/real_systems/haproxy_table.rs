@@ -6,8 +6,8 @@
 //!
 //! Four backends of two workers each got 25 requests/s for 40 s. From 10 s on, one was killed,
 //! frozen, failed every request or was ten times slower for 15 s; the surge was three times the
-//! load for 10 s. The scenario assumes that health checks do not wait for a worker, and that a
-//! failing backend responds after its usual time.
+//! load for 10 s, in a run with 55 s of load. The scenario assumes that health checks do not wait for
+//! a worker, and that a failing backend responds after its usual time.
 
 use super::{attempts, error_rate, experiments, run, stack};
 
@@ -93,13 +93,7 @@ const REAL: [(&str, [Cell; 5]); 6] = [
 ];
 
 /// The figures that are outside their tolerance. `docs/validation.md` counts them.
-const MISSED: &[&str] = &[
-    "no-retries, surge: failed",
-    "retries, surge: p99",
-    "leastconn, surge: attempts",
-    "ejection, surge: failed",
-    "ejection, surge: p99",
-];
+const MISSED: &[&str] = &["retries, surge: p99", "ejection, surge: p99"];
 
 const SEEDS: std::ops::RangeInclusive<u64> = 101..=110;
 
@@ -124,6 +118,7 @@ fn the_simulated_figures_are_those_of_haproxy_except_the_listed_ones() {
     let file = std::fs::read_to_string(experiments().join("scenarios/studies/backends.toml"))
         .expect("it is committed");
     let (calm, _) = file.split_once("[[fault]]").expect("it has a fault");
+    let longer = calm.replace("\"44s\"", "\"59s\"").replace("\"40s\"", "\"55s\"");
     let mut missed = Vec::new();
     println!(
         "| configuration | {} |\n|---|---|---|---|---|---|",
@@ -132,8 +127,9 @@ fn the_simulated_figures_are_those_of_haproxy_except_the_listed_ones() {
     for (configuration, row) in REAL {
         let mut cells = Vec::new();
         for ((fault, keys, target), real) in FAULTS.into_iter().zip(row) {
+            let system = if fault == "surge" { &longer } else { calm };
             let runs = simulate(
-                &format!("{calm}[[fault]]\n{keys}\nat = \"10s\"\n{target}"),
+                &format!("{system}[[fault]]\n{keys}\nat = \"10s\"\n{target}"),
                 configuration,
             );
             let mut lines = Vec::new();
