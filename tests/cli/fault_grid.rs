@@ -66,6 +66,20 @@ fn a_check_that_admits_replicas_much_later_is_harm_after_all_have_failed() {
 }
 
 #[test]
+fn least_connections_is_worse_when_a_replica_returns_a_status_that_is_not_retried() {
+    // Requests overlap, so a replica that fails at once has the fewest connections.
+    let busy = spans("web").replace(",20\n", ",900\n");
+    let three = format!("{PROXY}    server c 127.0.0.1:83 check\n");
+    let bench = imported(&[("spans.csv", &busy), ("haproxy.cfg", &three)]);
+
+    let retries = "    option redispatch 1\n    retry-on conn-failure 500 503\n";
+    let finding = harm(&bench, "haproxy.cfg", &format!("{three}{retries}    balance leastconn\n"));
+    let sentence = finding["sentence"].as_str().unwrap();
+    assert!(sentence.contains("web returns a status that is not retried"), "{finding}");
+    assert_replays(&bench, &finding);
+}
+
+#[test]
 fn slow_checks_last_long_enough_for_the_changed_probe_to_act() {
     let bench = imported(&[("spans.csv", &spans("maps")), ("pods.yaml", PODS)]);
     let finding = harm(&bench, "pods.yaml", &PODS.replace("Seconds: 8", "Seconds: 1"));

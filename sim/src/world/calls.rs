@@ -152,13 +152,15 @@ impl CallState {
 struct Response {
     outcome: CallOutcome,
     origin: Origin,
+    /// The error has a status such as 403.
+    rejected: bool,
     /// A fallback response stood in for some service further down.
     degraded: bool,
 }
 
 impl Response {
     fn none(outcome: CallOutcome) -> Self {
-        Response { outcome, origin: Origin::Callee, degraded: false }
+        Response { outcome, origin: Origin::Callee, rejected: false, degraded: false }
     }
 }
 
@@ -452,8 +454,8 @@ impl<M: Machine> World<M> {
         };
         // A response says what became of the attempt, whatever was lost before it.
         *trail = Trail { lost: reply.lost, held: Some(reply.held), blame: reply.blame };
-        let response =
-            Response { outcome: reply.outcome, origin: reply.origin, degraded: reply.degraded };
+        let Reply { outcome, origin, rejected, degraded, .. } = reply;
+        let response = Response { outcome, origin, rejected, degraded };
         self.attachments.deliver(&reply);
         self.end_attempt(reply.call, reply.attempt, response, kernel);
     }
@@ -480,13 +482,15 @@ impl<M: Machine> World<M> {
     /// Informs the node that an attempt has ended, and goes on if no other is under way.
     fn end_attempt(&mut self, key: CallKey, ordinal: u32, response: Response, kernel: &mut Kernel) {
         let now = kernel.now();
-        let Response { outcome, origin, degraded } = response;
+        let Response { outcome, origin, rejected, degraded } = response;
         let attachment = self.attachments.arrived.take();
         let call = &mut self.calls[key];
         // A paused host learns of the end long after it.
         let local_deadline =
             self.nodes[call.node.index()].clock.monotonic_at(call.machine.spec().deadline, now);
-        let ending = AttemptEnding { call: call_id(key), ordinal, outcome, origin };
+        // To a proxy, a status such as 403 is a response like any other.
+        let seen = if rejected { CallOutcome::Ok } else { outcome };
+        let ending = AttemptEnding { call: call_id(key), ordinal, outcome: seen, origin };
         let destinations = call.machine.destinations();
         let Some((attempt, end)) = call.machine.end(ending, now, local_deadline) else { return };
         for (agent, other) in destinations.into_iter().flatten() {
@@ -503,6 +507,8 @@ impl<M: Machine> World<M> {
         self.feed_call_input(key, input, kernel);
         if outcome == CallOutcome::Ok {
             self.end_call(key, if degraded { Ending::Degraded } else { Ending::Succeeded }, kernel);
+        } else if rejected {
+            self.end_call(key, Ending::Failed, kernel);
         } else if end.last {
             let call = &mut self.calls[key];
             if let (Some(blame), Some(reason)) = (&mut call.blame, call.machine.stopped_by()) {

@@ -259,6 +259,8 @@ pub(crate) struct Reply {
     pub(crate) outcome: CallOutcome,
     /// Of an error or a refusal: where it comes from.
     pub(crate) origin: Origin,
+    /// The error has a status such as 403, which blames the request and not the server.
+    pub(crate) rejected: bool,
     /// Somewhere below, a fallback response stood in for a service.
     pub(crate) degraded: bool,
     /// It is no success because the network lost what was asked further down.

@@ -7,7 +7,7 @@
 use hms_machine::{CallOutcome, Duration, Machine, NodeId, Purpose};
 use hms_scenario::model::FaultKind;
 
-use super::event::{DelayKey, Event, Request};
+use super::event::{DelayKey, Event, Reply, Request};
 use super::{Kernel, World};
 
 /// Whether a fault affects a call, and for how long it delays it; by trace id and attempt.
@@ -26,7 +26,7 @@ pub(crate) struct Delayed {
 /// What a request meets after its delay.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Then {
-    Error,
+    Error { retryable: bool },
     Sidecar,
     Replica,
 }
@@ -49,8 +49,7 @@ impl<M: Machine> World<M> {
 
     #[cold]
     fn inject(&mut self, node: NodeId, from: NodeId, request: Request, kernel: &mut Kernel) {
-        let (delay, fails) = self.injected(&request);
-        let then = if fails { Then::Error } else { Then::Sidecar };
+        let (delay, then) = self.injected(&request);
         let delayed = Delayed { node, from, request, then };
         if delay.is_zero() {
             return self.pass_on(delayed, kernel);
@@ -75,19 +74,20 @@ impl<M: Machine> World<M> {
     fn pass_on(&mut self, delayed: Delayed, kernel: &mut Kernel) {
         let Delayed { node, from, request, then } = delayed;
         match then {
-            Then::Error => {
-                self.reply(node, from, self.reply_to(&request, CallOutcome::Error), kernel)
+            Then::Error { retryable } => {
+                let error = self.reply_to(&request, CallOutcome::Error);
+                self.reply(node, from, Reply { rejected: !retryable, ..error }, kernel)
             }
             Then::Sidecar => self.enter_sidecar(delayed, kernel),
             Then::Replica => self.admit(node, from, request, kernel),
         }
     }
 
-    /// The sum of the delays that the faults in progress give to a request, and whether one of them
-    /// fails it.
-    fn injected(&self, request: &Request) -> (Duration, bool) {
+    /// The sum of the delays that the faults in progress give to a request, and what it meets after
+    /// them.
+    fn injected(&self, request: &Request) -> (Duration, Then) {
         let mut total = Duration::ZERO;
-        let mut fails = false;
+        let mut then = Then::Sidecar;
         let applies = |only: &Option<usize>| match only {
             Some(only) => !request.ping && *only == request.operation as usize,
             None => !request.ping || self.is_of_deep_check(request),
@@ -105,12 +105,14 @@ impl<M: Machine> World<M> {
                 {
                     total = total.saturating_add(delay.sample_duration(&mut draw));
                 }
-                FaultKind::Errors { share, operation } if applies(operation) => {
-                    fails |= draw.chance(*share)
+                FaultKind::Errors { share, operation, retryable }
+                    if applies(operation) && draw.chance(*share) =>
+                {
+                    then = Then::Error { retryable: *retryable };
                 }
                 _ => {}
             }
         }
-        (total, fails)
+        (total, then)
     }
 }

@@ -31,7 +31,7 @@ fn all_kinds() -> Vec<FaultKind> {
         FaultKind::CrashLoop { after: delay.clone() },
         FaultKind::ReplicaDown,
         FaultKind::Delay { delay: delay.clone(), share: half, operation: None },
-        FaultKind::Errors { share: half, operation: Some(0) },
+        FaultKind::Errors { share: half, operation: Some(0), retryable: true },
         FaultKind::Pause,
         FaultKind::Drain,
         FaultKind::Hang,

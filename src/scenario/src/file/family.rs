@@ -167,6 +167,13 @@ pub struct Episodes {
     /// A host or zone pauses, and loses nothing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub host_pause: Option<f64>,
+    /// A replica fails all requests at once with a status that is not retried, such as 403, and
+    /// passes its probes, as when it has a wrong key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rejects: Option<f64>,
+    /// All loads rise to 100 to 125 % of the capacity that the case has drawn, but at most 4 times.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub overload: Option<f64>,
     /// How long each fault lasts. Default: drawn, for most kinds 15 to 40 % of the run.
     #[serde(rename = "for", skip_serializing_if = "Option::is_none")]
     pub length: Option<Time>,

@@ -373,6 +373,10 @@ fault_kinds! {
         share: Share,
         /// Only calls to this operation of the target's service. Default: all calls.
         operation: Option<String>,
+        /// `false`: the status is one such as 403 or 404. The call fails, but nobody retries it, and
+        /// balancers, ejection and breakers count it as a success.
+        #[serde(default = "defaults::yes", skip_serializing_if = "defaults::is_yes")]
+        retryable: bool,
     }
     /// Replicas that start during this fault take longer, as with a cold cache. Running ones are not
     /// affected.

@@ -262,6 +262,8 @@ impl Resolver<'_> {
             stated.lossy_host,
             stated.slow_host,
             stated.host_pause,
+            stated.rejects,
+            stated.overload,
         ];
         let mut excluded = EpisodeKind::ALL.to_vec();
         excluded.retain(|kind| rates[*kind as usize] == Some(0.0));

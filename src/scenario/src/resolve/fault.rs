@@ -368,8 +368,8 @@ impl Resolver<'_> {
                 share: share.0,
                 operation: None,
             },
-            Detail::Errors { share, operation: _ } => {
-                FaultKind::Errors { share: share.0, operation: None }
+            Detail::Errors { share, operation: _, retryable } => {
+                FaultKind::Errors { share: share.0, operation: None, retryable }
             }
         }
     }

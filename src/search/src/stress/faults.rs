@@ -394,6 +394,7 @@ impl FaultSpace {
             Kind::Outage if self.original.scenario().services[site.at].external => ("outage", None),
             Kind::Down | Kind::Outage => ("replica_down", None),
             Kind::FailFast | Kind::BrokenService | Kind::BrokenRoute => ("errors", None),
+            Kind::Rejects => ("errors", Some(("retryable", false.into()))),
             Kind::Errors | Kind::Gray => ("gray", Some(("errors", strength.into()))),
             Kind::FlakyRoute => ("errors", Some(("share", strength.into()))),
             Kind::LossyHost => ("loss", Some(("share", strength.into()))),
@@ -410,7 +411,9 @@ impl FaultSpace {
             Kind::SlowStart => {
                 ("slow_start", Some(("startup", duration_value(self.duration(fault)))))
             }
-            Kind::Pair | Kind::Release | Kind::Drain => unreachable!("no site has these"),
+            Kind::Pair | Kind::Release | Kind::Drain | Kind::Overload => {
+                unreachable!("no site has these")
+            }
         };
 
         let service =
@@ -457,6 +460,7 @@ impl FaultSpace {
             (Kind::LossyHost, _) => format!("{victim} loses {share} of its packets"),
             (Kind::Stall | Kind::ServiceStall, _) => format!("{victim} stalls"),
             (Kind::SlowStart, _) => format!("{victim} crashes and is not ready"),
+            (Kind::Rejects, _) => format!("{victim} returns status 403 at once"),
             (Kind::SlowCheck, _) => format!("the health checks of {victim} are {delay} late"),
             _ if site.is_delay() => format!("calls to {victim} are delayed by {delay}"),
             (_, Some(Failure::Refuses)) => format!("{victim} is down"),

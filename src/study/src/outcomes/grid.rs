@@ -30,6 +30,9 @@ const LONGEST_RUN: Duration = Duration::from_secs(3_600);
 const RECOVERY: Duration = Duration::from_secs(100);
 /// The seeds of grids with different `--seed` begin so far apart.
 const SEED_STRIDE: u64 = 100_000;
+/// So many seeds are looked through for a case that a surge can overload. An import draws one in
+/// about five.
+const OVERLOAD_SEEDS_MAX: u64 = 50;
 
 /// A grid with fewer events ends within seconds, so [`Grid::time_of`] spends no trial on timing it.
 const EVENTS_TIMED_MIN: f64 = 5e7;
@@ -465,16 +468,32 @@ impl<'a> Grid<'a> {
     /// The same for an added site, whose episodes are of its kind but may be at another service.
     fn find_added_seeds(&mut self, site: usize, cases: usize) -> Result<(), GridError> {
         let scenario = Arc::clone(self.inputs(Side(0), site)?.stated_scenario());
-        let site = &mut self.sites[site];
-        while site.seeds.len() < cases {
-            let seed = Seed(self.next_added_seed);
-            self.next_added_seed = self.next_added_seed.wrapping_add(1);
+        while self.sites[site].seeds.len() < cases {
+            let mut seed = Seed(self.next_added_seed);
+            if self.sites[site].fault == Fault::Episode(EpisodeKind::Overload) {
+                seed = self.next_overloaded_seed().unwrap_or(seed);
+            }
+            self.next_added_seed = seed.0.wrapping_add(1);
+
+            let site = &mut self.sites[site];
             let service = scenario.episode(seed).expect("it has episodes").service;
             if service.map(|id| &scenario.services[id.index()].name) == site.service.as_ref() {
                 site.seeds.push(seed);
             }
         }
         Ok(())
+    }
+
+    /// The next seed for an added site whose case a surge can overload. The surge follows from the
+    /// capacity, so all sides meet the same one only if they have the same capacity in that case.
+    pub(super) fn next_overloaded_seed(&self) -> Option<Seed> {
+        let seeds = (0..OVERLOAD_SEEDS_MAX).map(|step| self.next_added_seed.wrapping_add(step));
+        seeds.map(Seed).find(|seed| {
+            let mut headrooms =
+                self.sides.iter().map(|side| side.stated_scenario().headroom(*seed));
+            let first = headrooms.next().flatten();
+            first.is_some() && headrooms.all(|other| other == first)
+        })
     }
 
     /// Runs the cases that each side still lacks. `wanted` lists sites, each with the number of

@@ -35,6 +35,8 @@ pub(super) const SERVICE_STALL: Fault = Fault::Episode(EpisodeKind::ServiceStall
 /// one case says much. Only some routes may do harm when they break, so these get more.
 const CASES_ADDED: usize = 2;
 const CASES_BROKEN_ROUTE: usize = 4;
+/// Near the capacity, chance decides much of a case's error rate.
+const CASES_OVERLOAD: usize = 6;
 /// The length of a rare fault whose run is made longer: about the mean of a usual episode.
 const RARE_LENGTH: Duration = Duration::from_secs(15);
 /// The faults of a workload without requests. Each passes by itself, so a restart gains nothing.
@@ -136,6 +138,9 @@ impl<'g, 'a> Chooser<'g, 'a> {
             if episodes.rate(kind) > 0.0 || !is_implied(kind, &episodes) {
                 continue;
             }
+            if kind == EpisodeKind::Overload && self.grid.next_overloaded_seed().is_none() {
+                continue;
+            }
             if !kind.has_service() {
                 self.add_rare(kind, None);
             }
@@ -233,9 +238,11 @@ impl<'g, 'a> Chooser<'g, 'a> {
     }
 
     fn add(&mut self, site: Site) {
-        let is_broken_route = site.fault == Fault::Episode(EpisodeKind::BrokenRoute);
-        let cases =
-            if is_broken_route && site.length.is_none() { CASES_BROKEN_ROUTE } else { CASES_ADDED };
+        let cases = match (site.fault, site.length) {
+            (Fault::Episode(EpisodeKind::BrokenRoute), None) => CASES_BROKEN_ROUTE,
+            (Fault::Episode(EpisodeKind::Overload), None) => CASES_OVERLOAD,
+            _ => CASES_ADDED,
+        };
         self.choice.first_cases.push((self.grid.add(site), cases));
     }
 
@@ -262,6 +269,10 @@ impl<'g, 'a> Chooser<'g, 'a> {
 /// Whether a rare kind belongs to a model that does not list it: the same failure can happen
 /// elsewhere, so `episodes = { hang = 1 }` still means that nothing returns errors.
 fn is_implied(rare: EpisodeKind, episodes: &Episodes) -> bool {
+    if rare == EpisodeKind::Overload {
+        return episodes.is_possible(rare) && episodes.rate(EpisodeKind::Surge) > 0.0;
+    }
+
     // Older imports have errors only by chance.
     let column = |kind: EpisodeKind| match kind.failure() {
         Some(Failure::FailsByChance) => Some(Failure::Fails),

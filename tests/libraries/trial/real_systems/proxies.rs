@@ -100,6 +100,23 @@ fn a_full_queue_is_an_error_response_that_proxies_neither_retry_nor_count_by_def
 }
 
 #[test]
+fn a_status_that_is_not_retried_fails_its_request_and_ejects_no_server() {
+    let scenario = |retryable: bool| {
+        let target = "{ service = 'api', replica = 0 }";
+        let fault = format!(
+            "{{ kind = 'errors', retryable = {retryable}, at = '10s', target = {target} }}"
+        );
+        three_replicas(40, &fault)
+    };
+    let nginx = || stack("nginx", "retry.errors = true");
+
+    assert_eq!(failed(&run(&scenario(true), nginx(), 1)), 0);
+    let rejected = run(&scenario(false), nginx(), 1);
+    assert!((error_rate(&rejected) - 1.0 / 3.0).abs() < 0.01, "{}", error_rate(&rejected));
+    assert_eq!(attempts(&rejected), 1.0);
+}
+
+#[test]
 fn a_retry_at_the_same_server_keeps_its_connection() {
     let scenario = three_replicas(70, DOWN).replace("20/s", "300/s");
     let limited = stack("haproxy", "connections = { enabled = true, per_replica = 1 }");

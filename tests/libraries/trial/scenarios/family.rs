@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hms_machine::{Duration, Instant, Seed};
-use hms_scenario::model::{EpisodeKind, Scenario};
+use hms_scenario::model::{EpisodeKind, FaultKind, Scenario};
 use hms_scenario::{apply_overrides, line_of, parse, render_all};
 use hms_trial::{Outcome, TraceKind, Trial};
 
@@ -233,6 +233,30 @@ fn kinds_occur_by_their_rates() {
     };
     assert!((700..800).contains(&count(EpisodeKind::Hang)));
     assert_eq!(count(EpisodeKind::Hang) + count(EpisodeKind::Surge), 1_000);
+}
+
+#[test]
+fn an_overload_is_just_above_the_capacity_that_its_case_has_drawn() {
+    let scenario = shop(&[("episodes", "{ overload = 1, for = '50s' }"), ("load[0].peak", "1")]);
+    let (tight, ample): (Vec<_>, Vec<_>) =
+        (1..=60).map(Seed).partition(|seed| scenario.headroom(*seed).is_some());
+    assert!(tight.len() >= 10 && ample.len() >= 3, "{} and {}", tight.len(), ample.len());
+
+    for seed in tight {
+        let mut case = scenario.drawn(seed).unwrap();
+        let FaultKind::Surge { factor } = case.faults[0].kind else { panic!("{:?}", case.faults) };
+        let headroom = scenario.headroom(seed).unwrap();
+        assert!((0.99..1.26).contains(&(factor / headroom)), "{factor} and {headroom}");
+
+        let mut is_slow_at = |share_of_capacity: f64| {
+            case.faults[0].kind = FaultKind::Surge { factor: share_of_capacity * headroom };
+            run(&case, "haproxy", seed.0).objective("latency_p95").unwrap() > 2.5
+        };
+        assert!(!is_slow_at(0.6) && is_slow_at(1.25), "seed {}", seed.0);
+    }
+    for seed in ample {
+        assert!(scenario.episode(seed).unwrap().text.starts_with("the load is 4 times as high"));
+    }
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use hms_machine::{Distribution, Duration, Instant, Purpose, Ratio, Seed, ServiceId, Streams};
 
+use super::capacity::{SURGE_MAX, headroom};
 use super::grid::Part;
 use super::{EpisodeKind, Route, between};
 use crate::model::{ChangeFault, Fault, FaultKind, LinkFault, Push, Scenario, Start, Target};
@@ -18,7 +19,8 @@ const LENGTH: Purpose = Purpose::named("episode/length");
 /// The rest of the run shows whether the system recovers.
 const STARTS: [f64; 2] = [0.02, 0.08];
 const LENGTHS: [f64; 2] = [0.15, 0.4];
-const SLOW_SERVICE_LENGTHS: [f64; 2] = [0.3, 0.5];
+/// A queue that grows slowly takes longer to outlast the users' patience.
+const SLOW_QUEUE_LENGTHS: [f64; 2] = [0.3, 0.5];
 /// The ranges of the faults that pass are assumed. A stall is a share of the users' patience, so that
 /// waiting serves them.
 const STALLS: [f64; 2] = [0.05, 0.5];
@@ -27,6 +29,9 @@ const SERVICE_STALLS: [f64; 2] = [0.2, 0.8];
 const SLOWNESS: [f64; 2] = [0.5, 0.95];
 /// The delay of a slow route, as shares of the users' patience.
 const ROUTE_DELAYS: [f64; 2] = [0.02, 0.1];
+/// As multiples of the capacity. Here a few percent of capacity decide how many requests fail. Far
+/// above, all settings fail alike.
+const OVERLOADS: [f64; 2] = [1.0, 1.25];
 /// The chance that a fault of hosts strikes a whole zone, if there are several.
 const ZONE_CHANCE: f64 = 0.5;
 /// A replica is down for so long before its slow start.
@@ -86,14 +91,14 @@ impl Episodes {
     fn has_target(&self, kind: EpisodeKind) -> bool {
         match kind.part() {
             Some(Part::Host) => self.has_several_hosts,
-            _ => kind == EpisodeKind::Surge || !self.targets(kind).is_empty(),
+            _ => kind.is_of_loads() || !self.targets(kind).is_empty(),
         }
     }
 
     /// The services that a kind can affect.
     pub fn targets(&self, kind: EpisodeKind) -> &[ServiceId] {
         match (kind, kind.part()) {
-            (EpisodeKind::Surge, _) | (_, Some(Part::Host)) => &[],
+            (EpisodeKind::Surge | EpisodeKind::Overload, _) | (_, Some(Part::Host)) => &[],
             (EpisodeKind::Pair, _) | (_, Some(Part::Service | Part::Dependency)) => &self.called,
             (_, Some(Part::Route)) => &self.routed,
             (_, Some(Part::Replica | Part::HealthEndpoint) | None) => &self.own,
@@ -111,7 +116,7 @@ impl Episodes {
         let (whole, shares) = match kind {
             EpisodeKind::Stall => (patience, STALLS),
             EpisodeKind::ServiceStall => (patience, SERVICE_STALLS),
-            EpisodeKind::SlowService => (measured, SLOW_SERVICE_LENGTHS),
+            EpisodeKind::SlowService | EpisodeKind::Overload => (measured, SLOW_QUEUE_LENGTHS),
             _ => (measured, LENGTHS),
         };
         self.length.map_or_else(|| share_of(whole, shares, position), Duration::as_secs_f64)
@@ -122,10 +127,10 @@ impl Episodes {
         let uniform = |part| streams.draw(KIND, part, 0).uniform();
         let kind = self.kind_at(uniform(0), &[]);
         if kind != EpisodeKind::Pair {
-            return self.single(kind, scenario, &streams, 0);
+            return self.single(kind, scenario, seed, 0);
         }
-        let one = self.single(self.kind_at(uniform(1), &[kind]), scenario, &streams, 1);
-        let other = self.single(self.kind_at(uniform(2), &[kind, one.kind]), scenario, &streams, 2);
+        let one = self.single(self.kind_at(uniform(1), &[kind]), scenario, seed, 1);
+        let other = self.single(self.kind_at(uniform(2), &[kind, one.kind]), scenario, seed, 2);
         Episode {
             kind,
             service: one.service.or(other.service),
@@ -149,14 +154,9 @@ impl Episodes {
         *by_rate.unwrap_or(&kinds[(uniform * kinds.len() as f64) as usize])
     }
 
-    fn single(
-        &self,
-        kind: EpisodeKind,
-        scenario: &Scenario,
-        streams: &Streams,
-        part: u64,
-    ) -> Episode {
+    fn single(&self, kind: EpisodeKind, scenario: &Scenario, seed: Seed, part: u64) -> Episode {
         use EpisodeKind as Kind;
+        let streams = Streams::new(seed);
         let uniform = |purpose| streams.draw(purpose, part, 0).uniform();
         let service = streams.draw(SERVICE, part, 0).pick(self.targets(kind)).copied();
         let measured = scenario.run.duration.saturating_sub(scenario.run.warmup);
@@ -173,7 +173,10 @@ impl Episodes {
         }
 
         let Victim { name, targets, route } = self.victim(kind, scenario, service, uniform(PART));
-        let (effect, clause) = self.effect(kind, scenario, service, &name, uniform(STRENGTH));
+        let (effect, clause) = match kind {
+            Kind::Overload => overload(scenario, seed, uniform(STRENGTH)),
+            _ => self.effect(kind, scenario, service, &name, uniform(STRENGTH)),
+        };
         let seconds = self.seconds(kind, measured, uniform(LENGTH));
         let length = Duration::from_secs_f64(seconds);
 
@@ -210,7 +213,7 @@ impl Episodes {
         let whole = |name: String, target| Victim { name, targets: vec![target], route: None };
         let zones = scenario.cluster.zones.len();
         let Some(service) = service else {
-            return if kind == EpisodeKind::Surge {
+            return if kind.is_of_loads() {
                 let targets = (0..scenario.loads.len()).map(Target::Load).collect();
                 Victim { name: "the load".to_owned(), targets, route: None }
             } else if zones > 1 && uniform < ZONE_CHANCE {
@@ -266,9 +269,11 @@ impl Episodes {
         };
         let errors = |ends| {
             let (share, percent) = part(ends);
-            let fault = FaultKind::Errors { share, operation: None };
+            let fault = FaultKind::Errors { share, operation: None, retryable: true };
             (fault, format!("{percent} % of the calls to {victim} fail"))
         };
+        let broken =
+            |retryable| FaultKind::Errors { share: Ratio::ONE, operation: None, retryable };
         let delay = |by, share| FaultKind::Delay { delay: constant(by), share, operation: None };
 
         match kind {
@@ -279,9 +284,9 @@ impl Episodes {
             Kind::Down | Kind::Outage => (FaultKind::ReplicaDown, format!("{victim} is down")),
 
             Kind::FailFast | Kind::BrokenService | Kind::BrokenRoute => {
-                let fault = FaultKind::Errors { share: Ratio::ONE, operation: None };
-                (fault, format!("{victim} fails all requests at once"))
+                (broken(true), format!("{victim} fails all requests at once"))
             }
+            Kind::Rejects => (broken(false), format!("{victim} returns status 403 at once")),
 
             Kind::Gray => {
                 let (errors, percent) = part([30.0, 100.0]);
@@ -330,7 +335,7 @@ impl Episodes {
                 (FaultKind::Surge { factor }, format!("{victim} is {factor} times as high"))
             }
             Kind::Drain => (FaultKind::Drain, format!("one or two nodes of {victim} are drained")),
-            Kind::Pair | Kind::Release | Kind::SlowStart => {
+            Kind::Pair | Kind::Release | Kind::SlowStart | Kind::Overload => {
                 unreachable!("these have rules of their own")
             }
         }
@@ -361,6 +366,13 @@ fn at_route(fault: &Fault, route: &Route) -> Vec<Fault> {
         faults.push(narrowed);
     }
     faults
+}
+
+/// A surge to just above the capacity of a seed's case, and a clause for it.
+fn overload(scenario: &Scenario, seed: Seed, strength: f64) -> (FaultKind, String) {
+    let wanted = headroom(scenario, seed) * between(OVERLOADS, strength);
+    let factor = (100.0 * wanted.clamp(1.0, SURGE_MAX)).round() / 100.0;
+    (FaultKind::Surge { factor }, format!("the load is {factor} times as high"))
 }
 
 /// How long a release takes depends on the stack, so it counts to the end of the run.

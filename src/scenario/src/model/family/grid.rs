@@ -80,7 +80,7 @@ impl Cell {
         let passes = self.length == Length::Passing;
         match (self.part, self.failure) {
             (Replica, Refuses) => Ok(&[Kind::Down]),
-            (Replica, Fails) => Ok(&[Kind::FailFast]),
+            (Replica, Fails) => Ok(&[Kind::FailFast, Kind::Rejects]),
             (Replica, FailsByChance) => Ok(&[Kind::Gray]),
             (Replica, Slow) => Ok(&[Kind::SlowReplica]),
             (Replica, Silent) if passes => Ok(&[Kind::Stall]),

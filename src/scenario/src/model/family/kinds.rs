@@ -59,11 +59,15 @@ pub enum EpisodeKind {
     SlowHost,
     /// A host or zone pauses, and loses nothing.
     HostPause,
+    /// A replica fails all requests at once, with a status that is not retried.
+    Rejects,
+    /// All loads rise to just above the capacity of the case.
+    Overload,
 }
 
 impl EpisodeKind {
     /// All kinds, in their order.
-    pub const ALL: [EpisodeKind; 27] = [
+    pub const ALL: [EpisodeKind; 29] = [
         Self::Down,
         Self::Hang,
         Self::Gray,
@@ -91,6 +95,8 @@ impl EpisodeKind {
         Self::LossyHost,
         Self::SlowHost,
         Self::HostPause,
+        Self::Rejects,
+        Self::Overload,
     ];
 
     /// The faults that pass by themselves, so that the right action is to wait.
@@ -111,7 +117,12 @@ impl EpisodeKind {
 
     /// Whether it strikes one service, and not hosts or the whole system.
     pub fn has_service(self) -> bool {
-        !matches!(self, Self::Surge | Self::Pair) && self.part() != Some(Part::Host)
+        !self.is_of_loads() && self != Self::Pair && self.part() != Some(Part::Host)
+    }
+
+    /// Whether it raises all loads.
+    pub fn is_of_loads(self) -> bool {
+        matches!(self, Self::Surge | Self::Overload)
     }
 
     /// Its key in `[episodes]`.
@@ -144,6 +155,8 @@ impl EpisodeKind {
             Self::LossyHost => "lossy_host",
             Self::SlowHost => "slow_host",
             Self::HostPause => "host_pause",
+            Self::Rejects => "rejects",
+            Self::Overload => "overload",
         }
     }
 
@@ -177,6 +190,8 @@ impl EpisodeKind {
             Self::LossyHost => "host lossy",
             Self::SlowHost => "host slow",
             Self::HostPause => "host pauses",
+            Self::Rejects => "replica rejects",
+            Self::Overload => "over capacity",
         }
     }
 
@@ -210,6 +225,8 @@ impl EpisodeKind {
             Self::LossyHost => "a host or zone loses packets",
             Self::SlowHost => "a host or zone is slow",
             Self::HostPause => "a host or zone pauses",
+            Self::Rejects => "a replica returns a status that is not retried",
+            Self::Overload => "the load is just above the capacity",
         }
     }
 
@@ -243,6 +260,8 @@ impl EpisodeKind {
             Self::LossyHost => "a host or zone loses packets",
             Self::SlowHost => "a host or zone is slow",
             Self::HostPause => "a host or zone pauses",
+            Self::Rejects => "a replica of _ returns a status that is not retried",
+            Self::Overload => "the load is just above the capacity",
         }
     }
 }

@@ -5,6 +5,7 @@
 //! raised and work is lowered where a traced service could not carry the peak load. At the traced
 //! rate, every case has the traced mean latencies, as far as the waits allow.
 
+mod capacity;
 mod draw;
 mod episodes;
 pub mod grid;
@@ -172,6 +173,12 @@ impl Scenario {
     /// The episode of a seed, if the scenario has episodes.
     pub fn episode(&self, seed: Seed) -> Option<Episode> {
         Some(self.episodes.as_ref()?.draw(self, seed))
+    }
+
+    /// The factor on all loads at which the case of a seed reaches its capacity; `None` if no
+    /// episode's surge is that strong.
+    pub fn headroom(&self, seed: Seed) -> Option<f64> {
+        Some(capacity::headroom(self, seed)).filter(|factor| *factor < capacity::SURGE_MAX)
     }
 
     /// The values that a seed draws, in the same order for every seed.

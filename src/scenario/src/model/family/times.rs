@@ -120,6 +120,24 @@ pub(crate) fn calm_queues(services: &[Service], shares: &[Vec<f64>]) -> Vec<Opti
     queues
 }
 
+/// For each operation of each service, in s.
+pub(super) fn mean_latencies(services: &[Service]) -> Vec<Vec<f64>> {
+    let mut latencies: Vec<Vec<Vec<f64>>> = vec![Vec::new(); services.len()];
+    for index in callees_first(services) {
+        let service = &services[index];
+        let mut draw = Streams::new(Seed(0)).draw(PAIRING, index as u64, 0);
+        let in_bursts = service.bursts.as_ref().map_or(0.0, Bursts::mean_wait) / 1e9;
+        for operation in &service.operations {
+            let mut times = latency_samples(operation, &latencies, &mut draw);
+            times.iter_mut().for_each(|time| *time += in_bursts);
+            latencies[index].push(times);
+        }
+    }
+
+    let mean = |times: &Vec<f64>| times.iter().sum::<f64>() / SAMPLES as f64;
+    latencies.iter().map(|operations| operations.iter().map(mean).collect()).collect()
+}
+
 fn limited_work(service: &Service, shares: &[f64]) -> [f64; 2] {
     let Some(cores) = service.traced_cpu_limit() else { return [0.0; 2] };
     let unit = 1e9 * cores;

@@ -139,6 +139,8 @@ pub enum FaultKind {
         share: Ratio,
         /// Index of the only operation that is affected.
         operation: Option<usize>,
+        /// Whether the status blames the server. Callers' stacks take any other for a success.
+        retryable: bool,
     },
     /// Processes that start meanwhile take longer.
     SlowStart {
@@ -404,7 +406,10 @@ impl FaultKind {
             Self::SlowStart { startup } => format!("starts take {startup}"),
             Self::SlowCheck { delay } => format!("checks {delay} late"),
             Self::Delay { share, .. } => format!("delay for {} of calls", percent(share.get())),
-            Self::Errors { share, .. } => format!("errors for {} of calls", percent(share.get())),
+            Self::Errors { share, retryable, .. } => {
+                let what = if *retryable { "errors" } else { "status 4xx" };
+                format!("{what} for {} of calls", percent(share.get()))
+            }
             Self::Gray { errors } => format!("gray, {} errors", percent(errors.get())),
             Self::Outage { severity } => format!("outage for {}", percent(severity.get())),
         }
@@ -492,8 +497,8 @@ impl FaultKind {
                 share: *share,
                 operation: *operation,
             },
-            Self::Errors { share: full, operation } => {
-                Self::Errors { share: share(*full), operation: *operation }
+            Self::Errors { share: full, operation, retryable } => {
+                Self::Errors { share: share(*full), operation: *operation, retryable: *retryable }
             }
             Self::Gray { errors } => Self::Gray { errors: share(*errors) },
             Self::Outage { severity: full } => Self::Outage { severity: share(*full) },
