@@ -1,5 +1,7 @@
 //! Harm that shows only under a rare fault, a long one, or at a workload without requests.
 
+use super::Bench;
+use super::export::hms;
 use super::passing_faults::{harm, imported};
 use super::review::assert_replays;
 
@@ -77,6 +79,23 @@ fn least_connections_is_worse_when_a_replica_returns_a_status_that_is_not_retrie
     let sentence = finding["sentence"].as_str().unwrap();
     assert!(sentence.contains("web returns a status that is not retried"), "{finding}");
     assert_replays(&bench, &finding);
+}
+
+#[test]
+fn a_balancer_that_leaves_workers_idle_is_worse_just_above_the_capacity() {
+    let bench = Bench::new();
+    let three = format!("{PROXY}    server c 127.0.0.1:83 check\n");
+    bench.write("spans.csv", &spans("web").replace(",20\n", ",900\n"));
+    bench.write("lb.cfg", &three);
+    hms(&bench, "import spans.csv lb.cfg --patience 3s --out my.toml").ok();
+    bench.write("lb.cfg", &format!("{three}    balance random(1)\n"));
+
+    // Most surges of a fixed factor are below the capacity, or far above it.
+    let review = "review my.toml --with lb.cfg --set episodes=";
+    hms(&bench, &format!("{review}{{surge=1,overload=0}}")).ok();
+    let ended = hms(&bench, &format!("{review}{{surge=1}}"));
+    ended.fails(7, &[]);
+    assert!(ended.stdout.contains("when the load is just above the capacity"), "{}", ended.stdout);
 }
 
 #[test]

@@ -171,7 +171,7 @@ pub struct Episodes {
     /// passes its probes, as when it has a wrong key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rejects: Option<f64>,
-    /// All loads rise to 100 to 125 % of the capacity that the case has drawn, but at most 4 times.
+    /// All loads rise to 100 to 110 % of the capacity that the case has drawn, but at most 4 times.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub overload: Option<f64>,
     /// How long each fault lasts. Default: drawn, for most kinds 15 to 40 % of the run.

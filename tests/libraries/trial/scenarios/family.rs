@@ -246,7 +246,7 @@ fn an_overload_is_just_above_the_capacity_that_its_case_has_drawn() {
         let mut case = scenario.drawn(seed).unwrap();
         let FaultKind::Surge { factor } = case.faults[0].kind else { panic!("{:?}", case.faults) };
         let headroom = scenario.headroom(seed).unwrap();
-        assert!((0.99..1.26).contains(&(factor / headroom)), "{factor} and {headroom}");
+        assert!((0.99..1.11).contains(&(factor / headroom)), "{factor} and {headroom}");
 
         let mut is_slow_at = |share_of_capacity: f64| {
             case.faults[0].kind = FaultKind::Surge { factor: share_of_capacity * headroom };

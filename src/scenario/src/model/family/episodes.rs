@@ -29,9 +29,10 @@ const SERVICE_STALLS: [f64; 2] = [0.2, 0.8];
 const SLOWNESS: [f64; 2] = [0.5, 0.95];
 /// The delay of a slow route, as shares of the users' patience.
 const ROUTE_DELAYS: [f64; 2] = [0.02, 0.1];
-/// As multiples of the capacity. Here a few percent of capacity decide how many requests fail. Far
-/// above, all settings fail alike.
-const OVERLOADS: [f64; 2] = [1.0, 1.25];
+/// As multiples of the capacity. Here a few percent of capacity decide how many requests fail: with
+/// two workers in each replica, two random draws fail three times as many as round robin at 1, a
+/// third more at 1.1, and a tenth more at 1.25. `tests/cli/fault_grid.rs` has such a system.
+const OVERLOADS: [f64; 2] = [1.0, 1.1];
 /// The chance that a fault of hosts strikes a whole zone, if there are several.
 const ZONE_CHANCE: f64 = 0.5;
 /// A replica is down for so long before its slow start.
