@@ -50,4 +50,5 @@ FAULTS = (
     Fault("broken-main-route", CATALOG.name, None, strength=1, at=4, length=15, route=BOOK_ROUTE),
     Fault("cache-down", CACHE, replica=None, strength=1, at=4, length=10),
     Fault("broken-storefront", STOREFRONT.name, replica=0, strength=1, at=4, length=15),
+    Fault("rejects", CATALOG.name, replica=1, strength=1, at=4, length=15),
 )

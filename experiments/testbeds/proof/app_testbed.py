@@ -383,7 +383,7 @@ class Bookshop:
                 self.relay.delay = QUERY_DELAY + fault.strength
                 await asyncio.sleep(fault.length)
                 self.relay.delay = QUERY_DELAY
-            case "broken-route" | "broken-main-route" | "broken-storefront":
+            case "broken-route" | "broken-main-route" | "broken-storefront" | "rejects":
                 self.broken_file.write_text(fault.route or f"{fault.tier}-{fault.replica}")
                 await asyncio.sleep(fault.length)
                 self.broken_file.write_text("")

@@ -73,6 +73,7 @@ class Fault:
             "broken-route": f"one route of {target} is broken",
             "broken-main-route": f"the busiest route of {target} is broken",
             "broken-storefront": f"{target} fails at once",
+            "rejects": f"{target} returns status 403",
             "cache-down": f"{target} is down for {self.length:g} s",
             "surge": f"{self.strength:g} times the load",
         }[self.kind]

@@ -49,6 +49,7 @@ def simulated_faults(fault: Fault) -> list[dict[str, Any]]:
         "broken-route": {"kind": "errors"},
         "broken-main-route": {"kind": "errors"},
         "broken-storefront": {"kind": "errors"},
+        "rejects": {"kind": "errors", "retryable": False},
         "cache-down": {"kind": "errors"},
         "lock": {"kind": "hang"},
         "stall": {"kind": "hang"},

@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from django.core.cache import cache
+from django.core.exceptions import PermissionDenied
 from django.core.paginator import Paginator
 from django.db.models import F
 from django.http import HttpRequest, HttpResponse, JsonResponse
@@ -16,9 +17,12 @@ from .models import Book
 
 
 def fail_if_broken(route: str) -> None:
-    """Stands for a bad release. The testbed names the route in a file."""
-    if Path(os.environ["BROKEN_FILE"]).read_text() == route:
+    """Stands for a bad release or a wrong key. The testbed names the route or replica in a file."""
+    broken = Path(os.environ["BROKEN_FILE"]).read_text()
+    if broken == route:
         raise RuntimeError(f"the testbed has broken {route}")
+    if broken == os.environ["REPLICA"]:
+        raise PermissionDenied
 
 
 def summaries(books: Iterable[Book]) -> list[dict[str, object]]:
@@ -52,6 +56,7 @@ def show_book(request: HttpRequest, book_id: int) -> JsonResponse:
 
 
 def add_review(request: HttpRequest, book_id: int) -> JsonResponse:
+    fail_if_broken("POST /api/books/<int:book_id>/reviews")
     book = get_object_or_404(Book, pk=book_id)
     book.reviews.create(text=request.POST["text"])
     Book.objects.filter(pk=book_id).update(review_count=F("review_count") + 1)
