@@ -8,7 +8,7 @@ use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::namespaces::Namespaces;
 use super::objects::{Object, may_share_namespace};
-use super::{pods, protocols};
+use super::{pods, protocols, readiness};
 use crate::document::{Document, Id, Node};
 use crate::error::BadInput;
 use crate::settings::names::{self, Names};
@@ -34,7 +34,7 @@ pub(super) struct Workload {
     selector: Labels,
     /// The names of the ports of all its containers.
     port_names: Vec<String>,
-    /// The numbers or names of the ports to which its main Service sends calls.
+    /// The numbers or names of the TCP ports to which its main Service sends calls.
     pub(super) targets: Vec<String>,
     /// The document and the object that have the template of its pods.
     pub(super) template: (usize, Id),
@@ -91,7 +91,7 @@ pub(in crate::settings) struct Host {
     pub(super) is_exposed: bool,
     /// Whether its name stands for the addresses of its pods.
     pub(in crate::settings) is_headless: bool,
-    /// The numbers or names of the pods' ports that get its calls.
+    /// The numbers or names of the pods' TCP ports that get its calls.
     targets: Vec<String>,
     pub(super) selector: Labels,
     /// The services whose pods it selects.
@@ -391,8 +391,10 @@ fn read_host(object: &Object<'_>, has_istio: bool) -> Result<Host, BadInput> {
     let kind = object.node.at(&["spec", "type"]).and_then(Node::as_str);
     // The model lacks the key, so it must not count as used.
     let mut spec = object.node.get("spec").into_iter().flat_map(Node::entries);
-    let target =
-        |port: &Node<'_>| Some(port.get("targetPort").or(port.get("port"))?.as_str()?.to_owned());
+    let target = |port: &Node<'_>| {
+        let stated = port.get("targetPort").filter(|target| target.as_str() != Some("0"));
+        Some(stated.or(port.get("port"))?.as_str()?.to_owned())
+    };
     Ok(Host {
         name: object.name.to_owned(),
         namespace: object.namespace.map(str::to_owned),
@@ -402,7 +404,7 @@ fn read_host(object: &Object<'_>, has_istio: bool) -> Result<Host, BadInput> {
         has_locality: spec.any(|(key, _)| key == "trafficDistribution"),
         file: object.file,
         is_headless: object.node.at(&["spec", "clusterIP"]).and_then(Node::as_str) == Some("None"),
-        targets: ports.iter().filter_map(target).collect(),
+        targets: ports.iter().filter(|port| readiness::is_tcp(**port)).filter_map(target).collect(),
         apps: SortedSet::new(),
         is_exposed: matches!(kind, Some("LoadBalancer" | "NodePort")),
         selector: read_labels(object.node, &["spec", "selector"])?,

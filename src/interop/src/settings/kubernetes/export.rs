@@ -314,15 +314,18 @@ fn write_workloads(
             running.push((workload, range.transpose()?.map_or(replicas, |(min, _)| min)));
         }
     }
+    let switch = hms_settings::Key::Readiness.name();
+    if changes.is_on(switch)
+        && let Err(reason) = readiness::add(workloads, documents)
+    {
+        refused.insert(switch, reason);
+    }
+
     let mut written = Policy::default();
     // An import reads the first workload, so its values are kept.
     for (workload, _) in running.iter().rev() {
-        let document = &mut documents[workload.template.0];
         if changes.is_on(STARTUP) {
-            add_startup_probe(document, workload.container);
-        }
-        if changes.is_on(hms_settings::Key::Readiness.name()) {
-            readiness::add(workload, documents);
+            add_startup_probe(&mut documents[workload.template.0], workload.container);
         }
         let current = workloads::read_probes(workload, documents, &mut Vec::new())?;
         let target = current.with(changes);

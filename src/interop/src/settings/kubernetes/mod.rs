@@ -192,6 +192,7 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
     }
     found.notes.extend(manifests.addresses.notes(!found.operations.is_empty()));
     found.notes.extend(cluster::note_missing_mesh(&objects));
+    found.notes.extend(readiness::notes(manifests));
     found.notes.extend(note_sidecars(manifests));
     let mut places = manifests.documents.iter().flat_map(Document::placeholders);
     if let Some(first) = places.next() {
@@ -347,13 +348,14 @@ fn describe_pods(
     let has_volume = node.at(&["spec", "volumeClaimTemplates"]).is_some()
         || pods::has_exclusive_claim(&workload.pod_list(documents, "volumes"), objects);
     let hosts = directory.all_hosts().filter(|host| host.apps.contains(name));
+    let workloads = &directory.apps[name].workloads;
     Pods {
         hosts: hosts.map(|host| host.name.clone()).collect(),
         has_unknown_proxy: entries.behind_ingress.contains(name)
             && entries.by_service.get(name) == Some(&Entry::Direct),
         has_hidden_addresses: addresses.with_hidden.contains(name),
-        new_probe_only_connects: readiness::would_only_connect(workload, documents),
-        scaled_range: workloads::scaled_range(&directory.apps[name].workloads, documents),
+        new_probe_only_connects: readiness::would_only_connect(workload, workloads, documents),
+        scaled_range: workloads::scaled_range(workloads, documents),
         has_own_data: has_volume && (is_single || protocols.get(name) == Some(&Protocol::Tcp)),
     }
 }

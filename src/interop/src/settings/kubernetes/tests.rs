@@ -464,3 +464,59 @@ fn a_new_readiness_probe_asks_what_the_files_show_and_the_import_knows_its_kind(
         assert_eq!(pods.new_probe_only_connects, handler.starts_with("tcp"));
     }
 }
+
+#[test]
+fn a_new_readiness_probe_asks_the_port_of_the_service_or_says_what_it_needs() {
+    let stale = "{name: cart, ports: [{name: old, containerPort: 80}]}";
+    let proxied = "{name: cart, ports: [{name: own, containerPort: 81}]}, \
+        {name: door, ports: [{name: front, containerPort: 82}]}";
+    let other_service = "---\napiVersion: v1\nkind: Service\nmetadata: {name: a}\n\
+        spec: {selector: {a: b}, ports: [{port: 9}]}\n";
+    let other_workload = "---\napiVersion: apps/v1\nkind: Deployment\nmetadata: {name: next}\n\
+        spec: {template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a}, {name: b}]}}}\n";
+    for (containers, ports, more, expected) in [
+        (stale, "{port: 80, targetPort: 8080}", "", Ok(8080)),
+        (stale, "{port: 8080}", "", Ok(8080)),
+        (stale, "{port: 8080, targetPort: 0}", "", Ok(8080)),
+        (stale, "{port: 8080, targetPort: old}", "", Ok(80)),
+        (stale, "{port: 8080}", other_service, Ok(8080)),
+        (stale, "{port: 80, targetPort: 8080}, {port: 8080}", "", Ok(8080)),
+        (stale, "{name: metrics, port: 80}, {port: 53, protocol: UDP}, {port: 8080}", "", Ok(8080)),
+        ("{name: cart}", "{port: 8080}", "", Ok(8080)),
+        (proxied, "{port: 80, targetPort: own}", "", Ok(81)),
+        (stale, "{port: 80}, {port: 8080}", "", Err("several ports")),
+        (stale, "{port: 80, targetPort: web}", "", Err("`targetPort` names")),
+        (stale, "{port: 80, protocol: UDP}", "", Err("no Service shows")),
+        (stale, "{port: 80}", other_workload, Err("sidecar")),
+        (proxied, "{port: 80, targetPort: front}", "", Err("sidecar")),
+        (proxied, "{port: 8080}", "", Err("sidecar")),
+    ] {
+        let text = format!(
+            "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: cart}}\nspec:\n  template:\n    \
+             metadata: {{labels: {{a: b}}}}\n    spec: {{containers: [{containers}]}}\n---\n\
+             apiVersion: v1\nkind: Service\nmetadata: {{name: cart}}\n\
+             spec: {{selector: {{a: b}}, ports: [{ports}]}}\n{more}"
+        );
+        let files = &[file("a.yaml", &text)];
+        let changes = &of_cart(&[("probes.readiness", ON)]);
+        let request =
+            settings::Request { changes, files, baseline: &[], services: &[], calls: &[] };
+        let written = settings::export(System::Kubernetes, &request).unwrap();
+        let found = settings::read(files).unwrap();
+
+        // The search tries a probe only where this is true.
+        let connects = found.services[0].pods.as_ref().unwrap().new_probe_only_connects;
+        assert_eq!(connects, expected.is_ok(), "{text}");
+        match expected {
+            Ok(port) => {
+                let probe = format!("readinessProbe: {{tcpSocket: {{port: {port}}}}}");
+                assert!(written.files[0].after.contains(&probe), "{}", written.files[0].after);
+            }
+            Err(need) => {
+                assert!(written.files.is_empty() && written.applied.is_empty(), "{text}");
+                assert!(written.unsupported[0].reason.contains(need), "{text}");
+                assert!(found.notes.iter().any(|note| note.text.contains(need)), "{text}");
+            }
+        }
+    }
+}
