@@ -345,3 +345,12 @@ fn new_outlier_detection_keeps_the_locality_settings_of_the_user() {
     assert_eq!(trip.export.applied, changes(&Scope::calls_to("ads"), &values[..1]));
     assert!(trip.rejected()[0].contains("locality settings"));
 }
+
+#[test]
+fn a_traffic_policy_is_removed_with_its_last_setting() {
+    let spec = "host: ads, trafficPolicy: {outlierDetection: {interval: 1s}}";
+    let files = [shop(), file("rule.yaml", &rule("name: ads", spec))];
+    let wanted = changes(&Scope::calls_to("ads"), &[("outlier.enabled", OFF)]);
+    let trip = patch(System::Istio, &files, &wanted);
+    assert_eq!(trip.files[1].text, rule("name: ads", "host: ads"));
+}

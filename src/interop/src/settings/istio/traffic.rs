@@ -137,6 +137,10 @@ pub(super) fn write(
     changes: &Policy,
     export: &mut Export,
 ) -> Result<(), BadInput> {
+    // A policy that ends up empty is removed, unless the user has left it so.
+    let mut filled = layers.to_vec();
+    filled.retain(|&(file, layer)| !has_empty_policy(documents[file].node(layer)));
+
     let (home, spec) = layers[0];
     let document = &mut documents[home];
     let had_policy = document.node(spec).get("trafficPolicy").is_some();
@@ -177,10 +181,14 @@ pub(super) fn write(
             DIALECT.write_section(document, traffic, section, &current, &target);
         }
     }
-    let document = &mut documents[home];
-    let traffic = document.node(spec).get("trafficPolicy");
-    if !had_policy && traffic.is_some_and(|traffic| traffic.entries().next().is_none()) {
-        document.remove(spec, &["trafficPolicy"]);
+    for (file, layer) in filled {
+        if has_empty_policy(documents[file].node(layer)) {
+            documents[file].remove(layer, &["trafficPolicy"]);
+        }
     }
     Ok(())
+}
+
+fn has_empty_policy(layer: Node<'_>) -> bool {
+    layer.get("trafficPolicy").is_some_and(|traffic| traffic.entries().next().is_none())
 }
