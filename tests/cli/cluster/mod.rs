@@ -2,6 +2,9 @@
 //!
 //! `dump.yaml` is what Kubernetes 1.34 printed for `applied.yaml`: see `experiments/testbeds/controllers/dump.py`.
 
+mod drawn;
+mod kinds;
+
 use serde_json::Value;
 
 use super::Bench;

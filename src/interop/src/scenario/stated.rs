@@ -17,7 +17,7 @@ use crate::model::{
 };
 use crate::route;
 use crate::settings::names::Names;
-use crate::settings::{self, Coverage, Object, Pods, Scope};
+use crate::settings::{self, Arrangement, Coverage, Listing, Object, Pods, Scope};
 use crate::source::{Place, Source};
 
 /// Keys with their values as TOML, by the name of a service or load.
@@ -44,6 +44,8 @@ pub struct Stated {
     pub pods: SortedMap<String, Pods>,
     /// The Services whose selector matches no workload.
     pub empty_hosts: Vec<String>,
+    /// What kubectl was asked for, if the files are a dump of a cluster.
+    pub listing: Option<Listing>,
     /// The services that the files declare and the scenario lacks.
     pub foreign: Vec<String>,
     /// Whether they declare or configure any of the scenario's services.
@@ -55,8 +57,21 @@ pub struct Stated {
 /// # Errors
 /// As [`settings::read`].
 pub fn read(scenario: &Scenario, sources: &[Source]) -> Result<Stated, BadInput> {
+    read_arranged(scenario, sources, Arrangement::default())
+}
+
+/// As [`read`], with a choice and an order of the objects in manifests.
+///
+/// # Errors
+/// As [`settings::read`].
+pub fn read_arranged(
+    scenario: &Scenario,
+    sources: &[Source],
+    arrangement: Arrangement,
+) -> Result<Stated, BadInput> {
     let model = outline(scenario);
-    let (settings, mut objects) = settings::read_with_objects(sources, model.operations())?;
+    let (settings, mut objects) =
+        settings::read_with_objects(sources, model.operations(), arrangement)?;
     let notes = &mut Notes::default();
     let loads = Vec::from_iter(scenario.loads.iter().map(|load| load.name.clone()));
     let mut joined = Joined::new(&model, &loads, &settings, notes);
@@ -104,6 +119,7 @@ pub fn read(scenario: &Scenario, sources: &[Source]) -> Result<Stated, BadInput>
     Ok(Stated {
         pods: pods.collect(),
         empty_hosts: settings.empty_hosts.clone(),
+        listing: settings.listing.clone(),
         services: read_values(&written, "[[service]]", &services),
         loads: read_values(&written, "[[load]]", &loads),
         stack: stack::write(&settings, &joined, &direct, notes),

@@ -50,6 +50,8 @@ const PATH_LENGTH_MAX: usize = 120;
 pub struct Object {
     /// Such as `Deployment cart`, or `nginx`.
     pub name: String,
+    /// Its API group; empty for the core group, and for a file.
+    pub group: String,
     /// Where it begins.
     pub place: Place,
     /// The services that it may be about; empty for a file, which may be about all.
@@ -60,6 +62,8 @@ pub struct Object {
     pub is_of_cluster: bool,
     /// Whether that cluster has also made it, as it makes the pods of a Deployment.
     pub is_generated: bool,
+    /// Whether it names an owner, as the autoscaler that KEDA makes for a ScaledObject.
+    pub is_owned: bool,
 }
 
 /// Who decides the value of a field.
@@ -131,15 +135,16 @@ pub(super) fn objects(
 ) -> Result<Vec<Object>, BadInput> {
     let mut objects = Vec::new();
     for stated in manifests.objects()? {
-        let namespace = stated.namespace.map(|name| format!("{name}/")).unwrap_or_default();
         let is_of_cluster = cluster::is_printed(stated.node);
         let mut object = Object {
-            name: format!("{} {namespace}{}", stated.kind, stated.name),
+            name: stated.full_name(),
+            group: stated.group().to_owned(),
             place: stated.node.place(),
             subjects: SortedSet::from([stated.name.to_owned()]),
             fields: Vec::new(),
             is_of_cluster,
             is_generated: is_of_cluster && cluster::is_generated(&stated),
+            is_owned: false,
         };
         object.add(stated.node, "", Context { is_modelled: true, ..Context::default() });
         for field in object.fields.iter_mut().filter(|_| is_of_cluster) {
@@ -150,6 +155,11 @@ pub(super) fn objects(
                 field.author = Author::Cluster;
             }
         }
+        object.is_owned = is_of_cluster
+            && object
+                .fields
+                .iter()
+                .any(|field| field.path.starts_with("metadata.ownerReferences["));
         object.subjects.extend(kubernetes::budgeted_services(&stated, &manifests.directory));
         if stated.kind == "Secret" {
             object.join_fields();
@@ -192,7 +202,7 @@ impl Object {
         let is_leaf = node.entries().next().is_none() && node.items().next().is_none();
         if is_leaf || path.len() > PATH_LENGTH_MAX {
             let is_target = ["host", "Ref"].iter().any(|part| path.contains(part));
-            if is_modelled && is_target {
+            if (is_modelled && is_target) || path == "spec.scaleTargetRef.name" {
                 self.subjects.extend(node.as_str().map(|host| names::short(host).to_owned()));
             }
             let value = node.as_str().map_or_else(|| format!("{:?}", node.data()), str::to_owned);
@@ -338,10 +348,12 @@ fn of_file(source: &Source, read: &SortedSet<&Place>) -> Object {
     let name = system.map_or("properties", System::name).to_owned();
     Object {
         name,
+        group: String::new(),
         place: place(None),
         subjects: SortedSet::new(),
         fields,
         is_of_cluster: false,
         is_generated: false,
+        is_owned: false,
     }
 }

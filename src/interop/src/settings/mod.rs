@@ -41,8 +41,10 @@ pub use hms_settings::System;
 pub use self::coverage::{Coverage, UndecidedRule};
 pub use self::export::{Call, Export, Request, Service, Unsupported, value_in};
 pub use self::fields::{Author, Field, Object};
+pub use self::kubernetes::Arrangement;
 use self::kubernetes::Manifests;
 pub(crate) use self::kubernetes::WORKLOADS;
+pub use self::kubernetes::listing::{Listing, resource};
 pub(crate) use self::links::is_main;
 pub use self::pools::Pool;
 pub(crate) use self::spring::application_of;
@@ -110,7 +112,7 @@ pub fn read_for(
     sources: &[Source],
     operations: Vec<KnownOperation>,
 ) -> Result<SystemSettings, BadInput> {
-    let (found, _) = read_all(sources, operations)?;
+    let (found, _) = read_all(sources, operations, Arrangement::default())?;
     Ok(found)
 }
 
@@ -118,8 +120,9 @@ pub fn read_for(
 pub(crate) fn read_with_objects(
     sources: &[Source],
     operations: Vec<KnownOperation>,
+    arrangement: Arrangement,
 ) -> Result<(SystemSettings, Vec<Object>), BadInput> {
-    let (found, manifests) = read_all(sources, operations)?;
+    let (found, manifests) = read_all(sources, operations, arrangement)?;
     let objects = fields::objects(sources, &manifests, &found)?;
     Ok((found, objects))
 }
@@ -127,9 +130,10 @@ pub(crate) fn read_with_objects(
 fn read_all(
     sources: &[Source],
     operations: Vec<KnownOperation>,
+    arrangement: Arrangement,
 ) -> Result<(SystemSettings, Manifests), BadInput> {
     let mut found = SystemSettings { operations, ..SystemSettings::default() };
-    let manifests = parse_manifests(sources)?;
+    let manifests = parse_manifests(sources, arrangement)?;
     kubernetes::read(&manifests, &mut found)?;
     istio::read(&manifests, &mut found)?;
     gateway_api::read(&manifests, &mut found)?;
@@ -169,9 +173,9 @@ fn read_all(
     Ok((found, manifests))
 }
 
-fn parse_manifests(sources: &[Source]) -> Result<Manifests, BadInput> {
+fn parse_manifests(sources: &[Source], arrangement: Arrangement) -> Result<Manifests, BadInput> {
     let files = Vec::from_iter(sources.iter().filter(|source| kubernetes::recognize(source)));
-    Manifests::parse(&files)
+    Manifests::parse(&files, arrangement)
 }
 
 /// The Services in manifests, each with its namespace if it states one.
@@ -179,7 +183,7 @@ fn parse_manifests(sources: &[Source]) -> Result<Manifests, BadInput> {
 /// # Errors
 /// As [`read`].
 pub fn cluster_services(sources: &[Source]) -> Result<Vec<(String, Option<String>)>, BadInput> {
-    let manifests = parse_manifests(sources)?;
+    let manifests = parse_manifests(sources, Arrangement::default())?;
     let services = manifests.objects()?.into_iter().filter(|object| object.is("", "Service"));
     Ok(services
         .map(|service| (service.name.to_owned(), service.namespace.map(str::to_owned)))
@@ -465,6 +469,8 @@ pub struct SystemSettings {
     pub routed: Vec<String>,
     /// The Services whose selector matches no workload.
     pub empty_hosts: Vec<String>,
+    /// What kubectl was asked for, if the manifests are a dump of a cluster.
+    pub listing: Option<Listing>,
     /// The settings, with the names that these files use. Of two for one scope and key, the later
     /// one counts.
     pub settings: Vec<Setting>,

@@ -13,7 +13,7 @@ use hms_interop::error::BadInput;
 use hms_interop::repository::origins::Origins;
 use hms_interop::scenario::stated::{Stated, Values};
 use hms_interop::secrets::{is_secret_name, redact};
-use hms_interop::settings::{self, Author, Pods};
+use hms_interop::settings::{self, Author, Listing, Pods};
 use hms_interop::source::{Place, Source};
 use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_trial::settings::Scope;
@@ -92,6 +92,9 @@ pub(crate) struct Lock {
     /// all calls the proxy's defaults, and read one location of each upstream.
     #[serde(default)]
     pub(crate) direct_callees: Option<Vec<String>>,
+    /// What kubectl was asked for, if the files are a dump of a cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) listing: Option<Listing>,
     /// Rendered places of what the model has, each with its place in a real file.
     #[serde(default)]
     pub(crate) origins: Vec<(Place, Place)>,
@@ -110,6 +113,8 @@ pub(crate) struct Lock {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Object {
     pub(crate) name: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    group: String,
     pub(crate) place: Place,
     subjects: SortedSet<String>,
     pub(crate) fields: Vec<Field>,
@@ -120,6 +125,8 @@ pub(crate) struct Object {
     pub(crate) is_of_cluster: bool,
     #[serde(skip)]
     pub(crate) is_generated: bool,
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub(crate) is_owned: bool,
 }
 
 /// As [`settings::Field`].
@@ -151,6 +158,23 @@ impl Object {
     /// Whether its fields are the lines of a file.
     pub(crate) fn is_file(&self) -> bool {
         self.subjects.is_empty()
+    }
+
+    /// The kind, the namespace and the name.
+    pub(crate) fn identity(&self) -> (&str, Option<&str>, &str) {
+        let (kind, rest) = self.name.split_once(' ').unwrap_or((&self.name, ""));
+        rest.split_once('/')
+            .map_or((kind, None, rest), |(namespace, name)| (kind, Some(namespace), name))
+    }
+
+    /// The name by which kubectl knows its kind.
+    pub(crate) fn resource(&self) -> String {
+        settings::resource(&self.group, self.identity().0)
+    }
+
+    /// Whether it has a template of pods.
+    pub(crate) fn has_pods(&self) -> bool {
+        self.fields.iter().any(|field| field.path.starts_with("spec.template"))
     }
 
     pub(crate) fn is_about(&self, service: &str) -> bool {
@@ -190,6 +214,7 @@ impl Lock {
         };
         let object = |object: &settings::Object| Object {
             name: without_hashes(&object.name),
+            group: object.group.clone(),
             place: object.place.clone(),
             followed_lines: (stated.coverage.followed.iter())
                 .filter(|place| place.file == object.place.file)
@@ -199,6 +224,7 @@ impl Lock {
             fields: object.fields.iter().map(field).collect(),
             is_of_cluster: object.is_of_cluster,
             is_generated: object.is_generated,
+            is_owned: object.is_owned,
         };
         let with_secrets = stated.objects.iter().filter(|object| {
             hides
@@ -236,6 +262,7 @@ impl Lock {
             empty_hosts: stated.empty_hosts,
             behind_unknown_proxy: behind.map(|(name, _)| name.clone()).collect(),
             direct_callees: Some(stated.direct_callees),
+            listing: stated.listing,
             coverage: stated.coverage.clone(),
             origins: Vec::new(),
             with_secrets: with_secrets.map(|object| without_hashes(&object.name)).collect(),
@@ -341,7 +368,16 @@ impl Lock {
             let file = folder_of(&path).join(file);
             if file.is_absolute() { file } else { relative(&file, Path::new(".")) }
         });
+        lock.listing = lock.listing.take().or_else(|| lock.assumed_listing());
         Ok(Some(lock))
+    }
+
+    /// For the dump in a lock of an earlier release, whose manual asked kubectl for `all`.
+    fn assumed_listing(&self) -> Option<Listing> {
+        let objects = || self.objects.iter().filter(|object| !object.is_file());
+        let printed = objects().filter(|object| object.is_of_cluster).count();
+        let kinds = objects().map(Object::identity).map(|(kind, namespace, _)| (kind, namespace));
+        (2 * printed > objects().count()).then(|| Listing::with_all(kinds))
     }
 
     pub(crate) fn has_object(&self, name: &str) -> bool {
@@ -379,10 +415,8 @@ impl Lock {
         let rated =
             fields.map(|(object, field)| (likeness(key, &field.path), object.place_of(field)));
         let best = rated.rev().max_by_key(|(words, _)| *words).filter(|(words, _)| *words > 0);
-        let has_pods = |object: &&Object| {
-            object.fields.iter().any(|field| field.path.starts_with("spec.template"))
-        };
-        best.map(|(_, place)| place).or_else(|| Some(objects().find(has_pods)?.place.clone()))
+        let workload = || objects().find(|object| object.has_pods());
+        best.map(|(_, place)| place).or_else(|| Some(workload()?.place.clone()))
     }
 }
 

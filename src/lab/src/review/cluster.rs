@@ -7,23 +7,8 @@ use hms_interop::settings::Author;
 use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::edits::Edit;
-use super::result::{Remark, listed};
+use super::result::Remark;
 use crate::import::lock::{Field, Format, Lock, Object};
-
-/// Kinds that `kubectl get all,pdb,ing,cm` omits, and that set neither replicas nor calls.
-const UNLISTED_KINDS: [&str; 11] = [
-    "ClusterRole",
-    "ClusterRoleBinding",
-    "Namespace",
-    "PersistentVolumeClaim",
-    "PodMonitor",
-    "PrometheusRule",
-    "Role",
-    "RoleBinding",
-    "Secret",
-    "ServiceAccount",
-    "ServiceMonitor",
-];
 
 /// The CPU target in `autoscaling/v1`, and in the version in which kubectl prints every autoscaler.
 const CPU_TARGET_V1: &str = "spec.targetCPUUtilizationPercentage";
@@ -51,14 +36,6 @@ pub(super) fn align(old: &mut Lock, new: &mut Lock) -> Vec<Remark> {
         .collect();
     old.objects.retain(|object| !generated.contains(&object.name));
 
-    let unlisted = [take_unlisted(old, new), take_unlisted(new, old)].concat();
-    if !unlisted.is_empty() {
-        notes.push(format!(
-            "The cluster's objects lack their kinds, so these are not compared: {}.",
-            listed(&unlisted)
-        ));
-    }
-
     for after in &mut new.objects {
         let before = old.objects.iter_mut().find(|before| are_versions(before, after));
         if let Some(before) = before.filter(|before| before.is_of_cluster || after.is_of_cluster) {
@@ -70,38 +47,33 @@ pub(super) fn align(old: &mut Lock, new: &mut Lock) -> Vec<Remark> {
     notes.into_iter().map(|text| Remark { text, place: None }).collect()
 }
 
-/// Whether an edit comes from a command or a variable, of which the lock has no digest.
-pub(super) fn hides_cause(old: &Lock, edit: &Edit) -> bool {
-    let keys = ["workers", "queue", "probes.liveness_asks_server", "probes.readiness_asks_server"];
-    keys.contains(&edit.key.as_str()) && old.hides_values()
+/// The positions of a lock's objects, by kind and name. kubectl sorts objects by their names, and of
+/// several workloads or routes of a service the first counts, so both versions need the same order.
+pub(super) fn order_of(lock: &Lock) -> SortedMap<String, SortedMap<String, usize>> {
+    let mut order: SortedMap<_, SortedMap<_, _>> = SortedMap::new();
+    for (position, (kind, _, name)) in lock.objects.iter().map(Object::identity).enumerate() {
+        order.entry(kind.to_owned()).or_default().insert(name.to_owned(), position);
+    }
+    order
 }
 
-/// The kind, the namespace and the name.
-fn identity(object: &Object) -> (&str, Option<&str>, &str) {
-    let (kind, rest) = object.name.split_once(' ').unwrap_or((&object.name, ""));
-    rest.split_once('/')
-        .map_or((kind, None, rest), |(namespace, name)| (kind, Some(namespace), name))
+/// Whether an edit comes from a command or a variable, of which the lock has no digest.
+pub(super) fn hides_cause(old: &Lock, edit: &Edit) -> bool {
+    is_set_by_command(edit) && old.hides_values()
+}
+
+/// Whether an edit's key is one that a command or a variable sets.
+pub(super) fn is_set_by_command(edit: &Edit) -> bool {
+    let keys = ["workers", "queue", "probes.liveness_asks_server", "probes.readiness_asks_server"];
+    keys.contains(&edit.key.as_str())
 }
 
 /// A manifest without a namespace goes wherever it is applied.
-fn are_versions(before: &Object, after: &Object) -> bool {
-    let (kind, namespace, name) = identity(before);
-    let (new_kind, new_namespace, new_name) = identity(after);
+pub(super) fn are_versions(before: &Object, after: &Object) -> bool {
+    let (kind, namespace, name) = before.identity();
+    let (new_kind, new_namespace, new_name) = after.identity();
     (kind, name) == (new_kind, new_name)
         && namespace.zip(new_namespace).is_none_or(|(old, new)| old == new)
-}
-
-/// Removes the objects for whose kind the cluster was not asked, and returns their names.
-fn take_unlisted(files: &mut Lock, cluster: &Lock) -> Vec<String> {
-    if !cluster.is_of_cluster() {
-        return Vec::new();
-    }
-    let kinds: SortedSet<&str> = cluster.objects.iter().map(|object| identity(object).0).collect();
-    let unlisted = files.objects.extract_if(.., |object| {
-        let (kind, ..) = identity(object);
-        UNLISTED_KINDS.contains(&kind) && !kinds.contains(kind)
-    });
-    unlisted.map(|object| object.name).collect()
 }
 
 fn align_fields(before: &mut Object, after: &mut Object, format: Format) {

@@ -163,7 +163,7 @@ impl Difference<'_> {
             && count(new) > count(old)
     }
 
-    fn has_topic_of(&self, edit: &Edit) -> bool {
+    pub(super) fn has_topic_of(&self, edit: &Edit) -> bool {
         // Skip the name of the container: one called `server` or `worker` would match a topic.
         let path = self.field.path.to_lowercase();
         let inner = path.split_once("containers[").and_then(|(_, rest)| rest.split_once(']'));

@@ -33,6 +33,7 @@ mod risks;
 mod routes;
 #[cfg(test)]
 mod tests;
+mod unlisted;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -12,19 +12,22 @@ use hms_inputs::shell::quoted;
 use hms_interop::error::BadInput;
 use hms_interop::repository::origins::Origins;
 use hms_interop::scenario::stated;
+use hms_interop::settings::Arrangement;
 use hms_machine::sorted::{SortedMap, SortedSet};
+use hms_settings::System;
 use hms_stack::Configuration;
 use hms_study::outcomes::Touch;
 use hms_trial::settings::{Overrides, Scope, effective};
 
 use super::differences::{
-    differences, drop_rereadings, has_cause, locate, moved, not_modelled, unread,
+    self, differences, drop_rereadings, has_cause, locate, moved, not_modelled,
 };
 use super::doubts::{Doubt, doubts};
 use super::edits::{self, Edit};
 use super::error::Error;
 use super::evidence::{self, assumed_work};
 use super::result::{Change, Remark, listed};
+use super::unlisted::Unlisted;
 use super::{cluster, routes};
 use crate::Stop;
 use crate::import::files::{Found, bad};
@@ -81,7 +84,8 @@ impl Proposal {
         }
         let mut old = lock.unwrap_or_default();
         routes::renumber(&mut old);
-        let (new, origins, mut notes) = read_files(model, file, paths, &mut old, stop)?;
+        let Files { lock: new, origins, unlisted, mut notes } =
+            read_files(model, file, paths, &mut old, stop)?;
         if has_lock {
             notes.extend(evidence::notes_on(&new));
             notes.extend(evidence::note_on_exposed_cluster(&old));
@@ -89,14 +93,18 @@ impl Proposal {
         let stack = parse_stack(&new.stack)?;
         let old_stack = if has_lock {
             let old_stack = parse_stack(&old.stack)?;
-            check_is_complete(&paths[0], [(&old, &old_stack), (&new, &stack)])?;
+            check_is_complete(&paths[0], [(&old, &old_stack), (&new, &stack)], &unlisted)?;
             old_stack
         } else {
             stack_to_replace(model, &stack, &new.stack)?
         };
         let differences = if has_lock { differences(&old, &new) } else { Vec::new() };
         let moved = moved([&old, &new], &differences);
-        let unread = unread([&old, &new]);
+        let mut unread = unlisted.not_judged();
+        for place in unread.iter_mut().filter_map(|remark| remark.place.as_mut()) {
+            *place = origins.of(place);
+        }
+        unread.extend(differences::unread([&old, &new]));
         // An edited model, or another version of HMS, may read the same files in another way.
         // But only the edits show a change of a value that the lock hides.
         if has_lock && differences.is_empty() && moved.is_none() && !old.hides_values() {
@@ -112,6 +120,7 @@ impl Proposal {
         edits.retain(|edit| {
             !has_lock || has_cause(edit, &differences) || cluster::hides_cause(&old, edit)
         });
+        unlisted.drop_edits([&old, &new], &differences, &mut edits);
         if has_lock {
             notes.extend(drop_rereadings([&old, &new], &differences, &mut edits));
         }
@@ -153,14 +162,23 @@ impl Proposal {
     }
 }
 
-/// The lock of the files, made comparable with the `old` one, and notes on what is not comparable.
+/// The files under review.
+struct Files {
+    lock: Lock,
+    origins: Origins,
+    unlisted: Unlisted,
+    /// What cannot be compared.
+    notes: Vec<Remark>,
+}
+
+/// Reads the files, and makes them and the `old` lock comparable.
 fn read_files(
     model: &Inputs,
     file: &Path,
     paths: &[PathBuf],
     old: &mut Lock,
     stop: Stop<'_>,
-) -> Result<(Lock, Origins, Vec<Remark>), Error> {
+) -> Result<Files, Error> {
     let mut found = Found::read(paths)?;
     let command = &|paths: &str| {
         // Only an import chooses namespaces.
@@ -181,19 +199,33 @@ fn read_files(
     let selection = Selection::make(&mut found, &request)
         .map_err(|error| if stop() { Error::Interrupted } else { error.into() })?;
     let origins = selection.origins();
-    let stated = stated::read(model.stated_scenario(), &found.settings)
-        .map_err(|error| origins.blame(error))?;
-    let mut new =
-        Lock::new(stated.clone(), &old.namespaces, &selection.unread(&found, file), old.format);
+    let unread = selection.unread(&found, file);
+    let read = |arrangement| {
+        stated::read_arranged(model.stated_scenario(), &found.settings, arrangement)
+            .map_err(|error| origins.blame(error))
+    };
+    let stated = read(Arrangement::default())?;
+    let mut new = Lock::new(stated.clone(), &old.namespaces, &unread, old.format);
+
+    let (unlisted, positions) = Unlisted::take(old, &new);
+    if old.is_of_cluster() || new.is_of_cluster() {
+        // A lock has other names for the objects that Kustomize generates.
+        let left_out = positions.iter().map(|at| stated.objects[*at].name.clone()).collect();
+        let arranged = read(Arrangement { left_out, order: cluster::order_of(old) })?;
+        new = Lock::new(arranged, &old.namespaces, &unread, old.format);
+    }
     routes::renumber(&mut new);
-    let notes = cluster::align(old, &mut new);
+    let mut notes = unlisted.notes();
+    notes.extend(cluster::align(old, &mut new));
+    unlisted.align(old, &mut new);
+
     check_is_running(old, &new).map_err(|error| origins.blame(error))?;
     let is_unchanged = !new.objects.is_empty() && differences(old, &new).is_empty();
     if is_unchanged
         || (stated.is_related && !shares_names_by_chance(old, &new, stated.foreign.len()))
     {
         check_is_reachable(old, &new).map_err(|error| origins.blame(error))?;
-        return Ok((new, origins, notes));
+        return Ok(Files { lock: new, origins, unlisted, notes });
     }
     let services = listed(new.services.keys());
     let cause = if stated.foreign.is_empty() {
@@ -289,16 +321,23 @@ fn check_is_reachable(old: &Lock, new: &Lock) -> Result<(), BadInput> {
 
 /// Refuses files that lack a service or a system of the import, since a forgotten file would look
 /// like the removal of all its settings.
-fn check_is_complete(path: &Path, sides: [(&Lock, &Configuration); 2]) -> Result<(), Error> {
-    let [(old, old_stack), (new, new_stack)] = sides;
-    let services = Vec::from_iter(
-        new.services
-            .keys()
-            .filter(|service| has_replicas(old, service) && !has_replicas(new, service)),
-    );
-    let systems = Vec::from_iter(
-        old_stack.systems.iter().filter(|system| !new_stack.systems.contains(system)),
-    );
+fn check_is_complete(
+    path: &Path,
+    [(old, old_stack), (new, new_stack)]: [(&Lock, &Configuration); 2],
+    unlisted: &Unlisted,
+) -> Result<(), Error> {
+    let is_missing = |service: &&String| {
+        has_replicas(old, service) && !has_replicas(new, service) && !unlisted.has_pods_of(service)
+    };
+    let services: Vec<_> = new.services.keys().filter(is_missing).collect();
+
+    let of_manifests = [System::Kubernetes, System::Istio, System::GatewayApi].map(System::name);
+    let may_be_unlisted =
+        |system: &str| unlisted.has_shaped_lock() && of_manifests.contains(&system);
+    let systems: Vec<_> = (old_stack.systems.iter())
+        .filter(|system| !new_stack.systems.contains(system) && !may_be_unlisted(system))
+        .collect();
+
     let cause = match (&services[..], &systems[..]) {
         ([], []) => return Ok(()),
         ([], _) => {

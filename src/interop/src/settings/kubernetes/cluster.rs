@@ -5,7 +5,6 @@
 
 use super::objects::Object;
 use crate::document::Node;
-use crate::note::Note;
 
 /// Ends of paths, each with the value that means the same as leaving the field out.
 const DEFAULTS: &[(&str, &str)] = &[
@@ -72,15 +71,27 @@ const DEFAULTS: &[(&str, &str)] = &[
     (".metrics[0].resource.target.averageUtilization", "80"),
     (".selectPolicy", "Max"),
     (".scaleUp.stabilizationWindowSeconds", "0"),
+    // The Gateway API
+    ("].weight", "1"),
+    (".allowedRoutes.namespaces.from", "Same"),
+    (".path.type", "PathPrefix"),
+    (".path.value", "/"),
+    (".tls.mode", "Terminate"),
+    (".type", "Exact"),
 ];
 
-/// Beginnings of the paths that controllers, kubectl, Helm, Argo CD and Flux write.
+/// The label by which Argo Rollouts points Services and subsets to the pods of one revision.
+pub(super) const REVISION_LABEL: &str = "rollouts-pod-template-hash";
+
+/// Beginnings of the paths that controllers, kubectl, Helm, Argo and Flux write.
 const BOOKKEEPING: &[&str] = &[
+    "metadata.annotations.argo-rollouts.argoproj.io/managed-by-rollouts",
     "metadata.annotations.argocd.argoproj.io/tracking-id",
     "metadata.annotations.deployment.kubernetes.io/",
     "metadata.annotations.deprecated.daemonset.template.generation",
     "metadata.annotations.kubectl.kubernetes.io/last-applied-configuration",
     "metadata.annotations.meta.helm.sh/",
+    "metadata.annotations.rollout.argoproj.io/",
     "metadata.creationTimestamp",
     "metadata.finalizers",
     "metadata.generation",
@@ -123,7 +134,7 @@ pub(in crate::settings) fn is_generated(object: &Object<'_>) -> bool {
 }
 
 pub(in crate::settings) fn is_bookkeeping(path: &str) -> bool {
-    BOOKKEEPING.iter().any(|start| path.starts_with(start))
+    BOOKKEEPING.iter().any(|start| path.starts_with(start)) || path.ends_with(REVISION_LABEL)
 }
 
 /// Whether the API server gives a field this value if a file leaves it out of `parent`.
@@ -138,6 +149,10 @@ pub(in crate::settings) fn is_default(path: &str, value: Node<'_>, parent: Node<
         "serviceAccountName" => text == peek(parent, "serviceAccount"),
         "imagePullPolicy" => text == peek(parent, "image").map(default_pull_policy),
         "policies" => are_default_policies(path.ends_with("scaleUp.policies"), value),
+        "group" if path.contains(".parentRefs[") => text == Some("gateway.networking.k8s.io"),
+        "kind" if path.contains(".parentRefs[") => text == Some("Gateway"),
+        "kind" if path.contains(".backendRef") => text == Some("Service"),
+        "kind" if path.contains(".certificateRefs[") => text == Some("Secret"),
         // An empty selector matches everything, and a missing one nothing.
         "selector" | "labelSelector" | "namespaceSelector" => value.is_null(),
         _ => match text {
@@ -163,18 +178,4 @@ pub(super) fn are_default_policies(is_upward: bool, policies: Node<'_>) -> bool 
         ["type", "value", "periodSeconds"].map(|key| peek(policy, key).unwrap_or(""))
     });
     if is_upward { stated.eq([four_pods, all_pods]) } else { stated.eq([all_pods]) }
-}
-
-/// Warns if running pods are in a mesh whose rules `kubectl get all` has left out.
-pub(super) fn note_missing_mesh(objects: &[Object<'_>]) -> Option<Note> {
-    if objects.iter().any(|object| object.group() == "networking.istio.io") {
-        return None;
-    }
-    let pod = objects.iter().find(|object| {
-        object.kind == "Pod"
-            && object.node.at(&["metadata", "annotations", "sidecar.istio.io/status"]).is_some()
-    })?;
-    let text =
-        "the rules for Istio's sidecars; add `virtualservices,destinationrules` to `kubectl get`";
-    Some(Note::unknown(text, pod.node.place()))
 }

@@ -6,6 +6,7 @@
 use hms_machine::protocol::Protocol;
 use hms_machine::sorted::{SortedMap, SortedSet};
 
+use super::cluster::REVISION_LABEL;
 use super::namespaces::Namespaces;
 use super::objects::{Object, may_share_namespace};
 use super::{pods, protocols, readiness};
@@ -304,7 +305,9 @@ impl Directory {
 pub(in crate::settings) fn read_labels(node: Node<'_>, path: &[&str]) -> Result<Labels, BadInput> {
     let labels = node.find(path)?.map(Node::mapping).transpose()?;
     labels.into_iter().for_each(Node::mark_all);
-    let entries = labels.into_iter().flat_map(Node::entries).filter(|(_, value)| !value.is_null());
+    let entries = labels.into_iter().flat_map(Node::entries);
+    // No template has the label of a revision.
+    let entries = entries.filter(|(key, value)| !value.is_null() && *key != REVISION_LABEL);
     // Labels are only compared, which works for placeholders too.
     entries
         .map(|(key, value)| {

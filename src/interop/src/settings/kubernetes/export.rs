@@ -10,7 +10,7 @@ use super::directory::Workload;
 use super::edits::{self, Owner, Refusal};
 use super::lifecycle::{self, DEFAULT_GRACE, EVICTION, GRACE, PRE_STOP, STRATEGY};
 use super::workloads::{self, HANDLERS, PROBES, STARTUP};
-use super::{Manifests, Object, budgets, kustomize, placement, readiness, recognize};
+use super::{Arrangement, Manifests, Object, budgets, kustomize, placement, readiness, recognize};
 use crate::document::{Data, Document, Id, Node};
 use crate::error::BadInput;
 use crate::settings::names::Names;
@@ -51,7 +51,7 @@ impl Editor {
         system: System,
     ) -> Result<Editor, BadInput> {
         let sources: Vec<&Source> = request.files.iter().filter(|file| recognize(file)).collect();
-        let mut manifests = Manifests::parse(&sources)?;
+        let mut manifests = Manifests::parse(&sources, Arrangement::default())?;
         let first =
             sources.first().copied().or(request.files.first()).map_or("", |file| &file.name);
         let folder = &first[..first.rfind('/').map_or(0, |slash| slash + 1)];

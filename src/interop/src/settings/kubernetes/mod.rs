@@ -25,6 +25,7 @@ mod environment;
 mod export;
 mod kustomize;
 mod lifecycle;
+pub(super) mod listing;
 mod namespaces;
 mod objects;
 mod placement;
@@ -51,6 +52,7 @@ use self::entries::{Entries, Entry};
 pub(super) use self::entries::{ingress_backends, ingress_class};
 pub(super) use self::export::{Editor, export};
 pub(super) use self::namespaces::matching_hosts;
+pub use self::objects::Arrangement;
 pub(super) use self::objects::Object;
 pub(crate) use self::objects::WORKLOADS;
 pub(super) use self::unused::report as report_unused;
@@ -66,6 +68,7 @@ use crate::source::Source;
 /// Parsed manifests, and the services in them.
 pub(super) struct Manifests {
     pub(super) documents: Vec<Document>,
+    arrangement: Arrangement,
     pub(super) directory: Directory,
     pub(super) entries: Entries,
     addresses: Addresses,
@@ -73,10 +76,13 @@ pub(super) struct Manifests {
 }
 
 impl Manifests {
-    pub(super) fn parse(sources: &[&Source]) -> Result<Manifests, BadInput> {
+    pub(super) fn parse(
+        sources: &[&Source],
+        arrangement: Arrangement,
+    ) -> Result<Manifests, BadInput> {
         let documents: Vec<Document> =
             sources.iter().copied().map(Document::parse).collect::<Result<_, _>>()?;
-        let objects = objects::objects(&documents, &mut Vec::new())?;
+        let objects = objects::objects(&documents, &arrangement, &mut Vec::new())?;
         unused::check_kinds(&objects)?;
         let mut directory = Directory::new(&objects)?;
         let entries = Entries::read(&objects, &directory, &documents)?;
@@ -91,7 +97,7 @@ impl Manifests {
         protocols.retain(|service, protocol| {
             *protocol != Protocol::Tcp || !entries.has_gateway(service)
         });
-        Ok(Manifests { documents, directory, entries, addresses, protocols })
+        Ok(Manifests { documents, arrangement, directory, entries, addresses, protocols })
     }
 
     /// What the proxies of a mesh see of the calls to each service.
@@ -158,7 +164,7 @@ impl Manifests {
 
     /// The objects, with the edits so far.
     pub(super) fn objects(&self) -> Result<Vec<Object<'_>>, BadInput> {
-        objects::objects(&self.documents, &mut Vec::new())
+        objects::objects(&self.documents, &self.arrangement, &mut Vec::new())
     }
 }
 
@@ -169,7 +175,9 @@ pub(super) fn recognize(source: &Source) -> bool {
 }
 
 pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<(), BadInput> {
-    let objects = objects::objects(&manifests.documents, &mut found.notes)?;
+    let objects = objects::objects(&manifests.documents, &manifests.arrangement, &mut found.notes)?;
+    found.listing = listing::Listing::of(&objects);
+    found.notes.extend(found.listing.iter().flat_map(|listing| listing.notes(&objects)));
     workloads::check_replicas(manifests)?;
     for (name, app) in &manifests.directory.apps {
         if let Some(service) = read_service(name, app, manifests, &objects, found)? {
@@ -191,7 +199,6 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
         found.notes.push(Note { kind: NoteKind::Read, text, place: None });
     }
     found.notes.extend(manifests.addresses.notes(!found.operations.is_empty()));
-    found.notes.extend(cluster::note_missing_mesh(&objects));
     found.notes.extend(readiness::notes(manifests));
     found.notes.extend(note_sidecars(manifests));
     let mut places = manifests.documents.iter().flat_map(Document::placeholders);
@@ -340,7 +347,7 @@ fn describe_pods(
     manifests: &Manifests,
     objects: &[Object<'_>],
 ) -> Pods {
-    let Manifests { documents, directory, entries, addresses, protocols } = manifests;
+    let Manifests { documents, directory, entries, addresses, protocols, .. } = manifests;
     let node = documents[workload.file].node(workload.id);
     // Several such pods show that the program shares or replicates its data.
     let is_single =

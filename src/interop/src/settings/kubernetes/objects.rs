@@ -1,6 +1,7 @@
 //! The objects in manifests, of any kind.
 
-use hms_machine::sorted::SortedMap;
+use hms_machine::sort::SharedSort;
+use hms_machine::sorted::{SortedMap, SortedSet};
 
 use crate::document::{Document, Node};
 use crate::error::BadInput;
@@ -35,6 +36,12 @@ impl Object<'_> {
     /// Its API group; empty for the core group.
     pub(in crate::settings) fn group(&self) -> &str {
         self.api_version.split_once('/').map_or("", |(group, _)| group)
+    }
+
+    /// Such as `Deployment shop/cart`.
+    pub(in crate::settings) fn full_name(&self) -> String {
+        let namespace = self.namespace.map(|name| format!("{name}/")).unwrap_or_default();
+        format!("{} {namespace}{}", self.kind, self.name)
     }
 
     pub(in crate::settings) fn is(&self, group: &str, kind: &str) -> bool {
@@ -80,6 +87,27 @@ impl Object<'_> {
     }
 }
 
+/// Which objects are read, and in which order. The default is all, in the order of the files.
+#[derive(Clone, Debug, Default)]
+pub struct Arrangement {
+    /// The objects to pass over, by their [names](crate::settings::Object::name).
+    pub left_out: SortedSet<String>,
+    /// The positions of objects, by their kind and then their name. Any others follow them.
+    pub order: SortedMap<String, SortedMap<String, usize>>,
+}
+
+impl Arrangement {
+    fn apply(&self, objects: &mut Vec<Object<'_>>) {
+        if !self.left_out.is_empty() {
+            objects.retain(|object| !self.left_out.contains(&object.full_name()));
+        }
+        objects.shared_sort_by_key(|object| {
+            let position = self.order.get(object.kind).and_then(|names| names.get(object.name));
+            position.copied().unwrap_or(usize::MAX)
+        });
+    }
+}
+
 /// Whether two objects may be in one namespace. One that names none goes wherever it is applied.
 pub(super) fn may_share_namespace(one: Option<&str>, other: Option<&str>) -> bool {
     one.is_none() || other.is_none() || one == other
@@ -89,6 +117,7 @@ pub(super) fn may_share_namespace(one: Option<&str>, other: Option<&str>) -> boo
 /// earlier one of its kind and name.
 pub(super) fn objects<'a>(
     documents: &'a [Document],
+    arrangement: &Arrangement,
     notes: &mut Vec<Note>,
 ) -> Result<Vec<Object<'a>>, BadInput> {
     let mut all = Vec::new();
@@ -112,6 +141,7 @@ pub(super) fn objects<'a>(
         notes.push(note(NoteKind::Ignored, text, objects[position].node));
         objects[position] = *object;
     }
+    arrangement.apply(&mut objects);
     Ok(objects)
 }
 

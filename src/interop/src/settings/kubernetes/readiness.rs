@@ -68,7 +68,11 @@ pub(super) fn notes(manifests: &Manifests) -> Vec<Note> {
     }
 
     let note = |(reason, services)| {
-        Note::listing(NoteKind::Unknown, &format!("what a new probe could ask ({reason})"), services)
+        Note::listing(
+            NoteKind::Unknown,
+            &format!("what a new probe could ask ({reason})"),
+            services,
+        )
     };
     by_reason.into_iter().filter_map(note).collect()
 }
