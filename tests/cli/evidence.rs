@@ -150,7 +150,9 @@ fn a_pod_with_its_own_volume_is_advised_no_second_one() {
 
 #[test]
 fn a_missing_readiness_probe_is_named_and_tried() {
-    let bench = imported(&plain("web", 3, "").replace(PROBE, ""));
+    // The search cannot tell which port to probe, so it leaves the probe to the user.
+    let text = plain("web", 3, "").replace("port: 80}]", "port: 80}, {name: http-b, port: 81}]");
+    let bench = imported(&text.replace(PROBE, ""));
     let found = hms(&bench, "review imported.toml --json --set episodes={release=1}").json();
     assert_has(&found["notes"], "No readiness probe: web");
     assert_has(&found["findings"], "probes.readiness false → true");
@@ -216,7 +218,7 @@ fn an_import_and_its_refusal_have_at_most_ten_lines() {
 }
 
 #[test]
-fn an_export_adds_a_readiness_probe_on_the_only_port() {
+fn an_export_adds_a_readiness_probe_on_the_port_of_the_service() {
     let text = shop("shop", 3).replace(PROBE, "        ports: [{containerPort: 8123}]\n");
     let bench = with_files(&[("a.yaml", &text)]);
     recommend(&bench, "a.yaml", "store");
@@ -224,7 +226,7 @@ fn an_export_adds_a_readiness_probe_on_the_only_port() {
     bench.write(file, &read(&bench, file).replace("replicas = 9", "probes.readiness = true"));
     let patch = &hms(&bench, "export evolved --to istio --patch a.yaml --json").json()["text"];
     assert_has(patch, "tcpSocket");
-    assert_has(patch, " port: 8123");
+    assert_has(patch, " port: 80\\n");
 }
 
 #[test]

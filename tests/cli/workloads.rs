@@ -90,7 +90,9 @@ fn a_search_adds_a_readiness_probe_only_where_requests_arrive() {
 
 #[test]
 fn a_readiness_probe_is_a_gene_only_with_an_endpoint() {
-    for (line, is_gene) in [(PORT, true), ("livenessProbe: {grpc: {port: 80}}", true), ("", false)]
+    let sidecar = "args: []\n      - name: door-proxy\n        ports: [{containerPort: 80}]";
+    for (line, is_gene) in
+        [(PORT, true), ("livenessProbe: {grpc: {port: 80}}", true), ("", true), (sidecar, false)]
     {
         let plan = hms(&imported_without_probes(line), "evolve my.toml --dry-run --json");
         assert_eq!(plan.ok().contains("\"probes.readiness\""), is_gene, "{line}: {}", plan.stdout);
