@@ -129,7 +129,7 @@ pub fn advice_on_probes(model: &Inputs) -> Option<String> {
     (!names.is_empty()).then(|| {
         format!(
             "No readiness probe: {}. Pods get requests while they do not listen. Add one; \
-             `tcpSocket` on the container's port will do.",
+             `tcpSocket` on the Service's `targetPort` will do.",
             names.join(", ")
         )
     })
