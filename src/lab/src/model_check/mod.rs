@@ -90,7 +90,8 @@ pub enum Verdict {
     Matches,
     /// A figure is not, a service is far off, or a call differs.
     Differs,
-    /// The traces have fewer than [`REQUESTS_MIN`] requests from outside.
+    /// The traces have fewer than [`REQUESTS_MIN`] requests from outside, or too few different
+    /// starts to tell their rate.
     TooFewTraces,
 }
 
@@ -187,13 +188,15 @@ impl ModelCheck {
     pub fn verdict(&self) -> Verdict {
         if self.end_to_end.measured.figures.requests < REQUESTS_MIN {
             Verdict::TooFewTraces
-        } else if self.end_to_end.differences().is_empty()
-            && self.far_services().next().is_none()
-            && self.calls.iter().all(|call| !call.differs)
+        } else if !self.end_to_end.differences().is_empty()
+            || self.far_services().next().is_some()
+            || self.calls.iter().any(|call| call.differs)
         {
-            Verdict::Matches
-        } else {
             Verdict::Differs
+        } else if self.end_to_end.measured.rate.is_none() {
+            Verdict::TooFewTraces
+        } else {
+            Verdict::Matches
         }
     }
 

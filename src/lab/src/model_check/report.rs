@@ -54,6 +54,11 @@ impl ModelCheck {
                 let names = names.join(", ");
                 format!("The model differs from the traces by more than {limit}: {names}.")
             }
+            Verdict::TooFewTraces if self.end_to_end.measured.figures.requests >= REQUESTS_MIN => {
+                "No verdict: the traces give no rate, since their requests start at the same \
+                 times. Export them with exact times."
+                    .to_owned()
+            }
             Verdict::TooFewTraces => format!(
                 "No verdict: it needs {REQUESTS_MIN} traced requests, and there are {}.",
                 self.end_to_end.measured.figures.requests
