@@ -176,6 +176,67 @@ fn bad_input_is_told_with_place_cause_and_fix_and_leaves_nothing() {
 }
 
 #[test]
+fn doubtful_names_of_services_get_a_warning_without_details() {
+    let bench = Bench::new();
+    let table = spans(12, 20);
+    let cafe = table.replace(",db,", ",caf\u{e9},");
+    for (table, warning) in [
+        (table.replacen(",db,", ",DB,", 1), "spell them alike: DB and db"),
+        (cafe.replacen('\u{e9}', "e\u{301}", 1), "spell them alike: cafe\u{301} and caf\u{e9}"),
+        (table.replace(",db,", ",,").replace(",web,", ",,"), "services is empty in 24 of 24 rows"),
+    ] {
+        bench.write("spans.csv", &format!("sep=,\n{table}"));
+        let imported = hms(&bench, "import spans.csv --out my.toml --force");
+        let is_warning = |line: &str| line.starts_with("  warning: ") && line.contains(warning);
+        assert!(imported.ok().lines().any(is_warning), "{}", imported.stdout);
+    }
+    bench.write("spans.csv", &table);
+    let sound = hms(&bench, "import spans.csv --out my.toml --force --json").json();
+    assert_eq!(sound["warning"], Value::Array(Vec::new()));
+}
+
+#[test]
+fn a_rate_that_the_traces_do_not_give_never_matches() {
+    let bench = Bench::new();
+    let span = |trace: u32| {
+        format!(
+            r#"{{"traceId":"{trace}","id":"1","name":"page","kind":"SERVER","duration":20000,
+            "timestamp":1767260000000000,"localEndpoint":{{"serviceName":"web"}}}}"#
+        )
+    };
+    bench.write("spans.json", &format!("[{}]", (1..=120).map(span).collect::<Vec<_>>().join(",")));
+    let imported = hms(&bench, "import spans.json --out my.toml");
+    assert!(imported.ok().contains("No verdict: the traces give no rate"), "{}", imported.stdout);
+}
+
+#[test]
+fn a_surge_beyond_a_pool_of_connections_fails_requests() {
+    // One connection and queries of 50 ms serve 20 requests a second. Every fourth request waits.
+    let mut table = "trace_id,span_id,parent_id,service,name,db.system,start_us,duration_us,\
+                     telemetry.sdk.language\n"
+        .to_owned();
+    for trace in 1..=200_u64 {
+        let taken = 1_700_000_000_000_000 + 200_007 * trace;
+        let (taken, wait) = if trace % 4 == 0 { (taken - 149_000, 20_000) } else { (taken, 100) };
+        let asked = taken - wait;
+        table += &format!("{trace},1,,api,GET /item,,{asked},{},nodejs\n", wait + 51_000);
+        table += &format!("{trace},2,1,api,pg-pool.connect,postgresql,{asked},{wait},nodejs\n");
+        table += &format!("{trace},3,1,api,pg.query:SELECT,postgresql,{taken},50000,nodejs\n");
+    }
+    let bench = Bench::new();
+    bench.write("spans.csv", &table);
+    hms(&bench, "import spans.csv --out my.toml --no-faults").ok();
+
+    let lost = |rate: u32| {
+        let line =
+            format!("run my.toml --set load[0].peak=1 --set load[0].arrivals={rate}/s --json");
+        hms(&bench, &line).json()["objectives"]["client_loss"]["value"].as_f64().unwrap()
+    };
+    assert_eq!(lost(10), 0.0);
+    assert!(lost(40) > 0.4);
+}
+
+#[test]
 fn a_check_leaves_the_faults_out_and_draws_what_it_finds() {
     let bench = with_spans(120);
     hms(&bench, "import spans.csv --out my.toml --sampling 0.5").ok();

@@ -32,7 +32,7 @@ Traces or settings alone give a scenario that runs. Traces should show a calm pe
 Your settings become the baseline NAME.stack.toml, which the scenario names. NAME.import.lock is for `hms review`. Values that no file states are marked `assumed`.
 
 --json prints one object:
-  scenario, stack, services, measured, read, inferred, assumed, unknown, ignored: [{ text, file, line }],
+  scenario, stack, services, warning, measured, read, inferred, assumed, unknown, ignored: [{ text, file, line }],
   check: as of `hms check --against` (null without traces)";
 
 /// Without `--details`, the output has at most this many lines, and a note this many characters.
@@ -160,7 +160,8 @@ fn summary(outcome: &Outcome) -> String {
     let has_warning = matches!(outcome.check, Some(Err(_)));
     let room = LINES_MAX - 2 - lines.len() - usize::from(has_warning);
     let inferred = of_kind(NoteKind::Inferred).take(1);
-    for note in inferred.chain(of_kind(NoteKind::Unknown)).chain(assumed).take(room) {
+    let doubts = of_kind(NoteKind::Warning).chain(inferred).chain(of_kind(NoteKind::Unknown));
+    for note in doubts.chain(assumed).take(room) {
         lines.push(format!("  {}: {}", import::heading(note.kind), line(note, false)));
     }
     let counts =

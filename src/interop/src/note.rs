@@ -5,6 +5,8 @@ use crate::source::Place;
 /// How a value came into the model, or that it did not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum NoteKind {
+    /// An input seems to be damaged, and the model may be wrong for it.
+    Warning,
     /// It was computed from traces.
     Measured,
     /// A file states it, or it is the documented default of that file's system.

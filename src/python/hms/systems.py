@@ -51,7 +51,8 @@ class Import:
         scenario: The scenario's file.
         stack: The file of its baseline.
         services: The names of its services.
-        notes: What is "measured", "read", "inferred", "assumed", "unknown" and "ignored", with `text`, `file`, `line`.
+        notes: Each "warning", and what is "measured", "read", "inferred", "assumed", "unknown" and "ignored",
+            with `text`, `file`, `line`.
         check: The scenario beside the traces; None without traces.
     """
 
@@ -97,7 +98,8 @@ def import_system(
     if problem is not None:
         warnings.warn(f"the model could not be checked: {problem}", stacklevel=2)
     found = json.loads(text)
-    notes = {kind: found[kind] for kind in ("measured", "read", "inferred", "assumed", "unknown", "ignored")}
+    kinds = ("warning", "measured", "read", "inferred", "assumed", "unknown", "ignored")
+    notes = {kind: found[kind] for kind in kinds}
     check = None if checked is None else ModelCheck(checked)
     return Import(Path(found["scenario"]), Path(found["stack"]), found["services"], notes, check)
 

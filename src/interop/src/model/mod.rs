@@ -8,6 +8,7 @@
 //!
 //! - Overlapping calls share a `stage`. A call is `optional` if requests outlive its failure, and
 //!   `async` if they do not wait for it.
+//! - Getting a connection is no call, but shows the size of a pool.
 //! - Errors count where they began. A 4xx response other than 408 and 429, or a gRPC code such as
 //!   `NOT_FOUND`, is no failure.
 //! - Health checks and duplicate spans are left out. Spans without their parent count as load if
@@ -17,6 +18,7 @@
 
 mod backends;
 mod bursts;
+mod clock;
 mod concurrency;
 mod consumers;
 mod evidence;
@@ -26,6 +28,7 @@ mod kinds;
 mod operations;
 mod order;
 mod periods;
+mod pools;
 mod report;
 mod requests;
 mod routes;
@@ -46,6 +49,7 @@ pub(crate) use self::concurrency::Concurrency;
 pub(crate) use self::evidence::Access;
 use self::kinds::Sorted;
 pub(crate) use self::order::callers_first;
+pub(crate) use self::pools::ConnectionPool;
 use self::requests::Requests;
 pub(crate) use self::throttling::{QUOTA_PERIOD, Work};
 pub use self::times::Figures;
@@ -55,7 +59,7 @@ use crate::error::BadInput;
 use crate::note::{Note, NoteKind};
 use crate::settings::KnownOperation;
 use crate::source::Place;
-use crate::traces::{Spans, Symbol};
+use crate::traces::{Spans, Symbol, TableFacts};
 
 /// Most services of one import.
 pub const SERVICES_MAX: usize = 2_000;
@@ -113,6 +117,7 @@ pub struct Service {
     /// The median time within its own spans and outside its calls; ns.
     pub(crate) time_inside: f64,
     pub(crate) concurrency: Concurrency,
+    pub(crate) connection_pools: Vec<ConnectionPool>,
     /// Most traced requests in progress at once, as their callers saw them.
     pub(crate) peak: u32,
     pub(crate) operations: Vec<Operation>,
@@ -258,10 +263,11 @@ impl Model {
 ///
 /// # Errors
 /// If they hold no request but health checks, more than [`SERVICES_MAX`] services, or one service
-/// in several namespaces or environments.
+/// in several namespaces or environments, or if the times of a table have lost their digits.
 pub fn measure(mut spans: Spans) -> Result<Model, BadInput> {
     let place = Place { file: spans.files.first().cloned().unwrap_or_default(), line: None };
     let bad = |cause: String, fix: &str| BadInput { place: place.clone(), cause, fix: fix.into() };
+    spans.tables.iter().try_for_each(TableFacts::check)?;
     consumers::join_producers(&mut spans);
     let places = identity::name_services(&mut spans).map_err(|several| {
         bad(
@@ -316,7 +322,7 @@ fn fit_services(visits: &Visits, spans: &Spans) -> (Vec<Service>, Vec<Target>) {
     for (index, &(name, role)) in visits.services.iter().enumerate().rev() {
         let requests = &by_service[&name];
         sorted.gather(requests, &visits.list, &targets);
-        services.push(service::fit(index, (name, role), &mut sorted, &visits.evidence, spans));
+        services.push(service::fit(index, (name, role), &mut sorted, visits, spans));
         for (request, target) in requests.iter().zip(&sorted.targets) {
             targets[*request] = *target;
         }

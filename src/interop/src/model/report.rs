@@ -3,6 +3,7 @@
 use hms_machine::format;
 use hms_machine::protocol::{method_and_path, operation_of};
 use hms_machine::sorted::{SortedMap, SortedSet};
+use unicode_normalization::UnicodeNormalization;
 
 use super::requests::Requests;
 use super::visits::Visits;
@@ -10,7 +11,7 @@ use super::{Model, Role, Service};
 use crate::note::{Note, NoteKind};
 use crate::route;
 use crate::source::Place;
-use crate::traces::{Spans, Symbol};
+use crate::traces::{Spans, Symbol, TableFacts};
 
 /// With fewer requests, p95 rests on less than five of them.
 const REQUESTS_FOR_QUANTILES: usize = 100;
@@ -81,16 +82,57 @@ pub(super) fn inputs(spans: &Spans, requests: &Requests, visits: &Visits) -> Vec
         "calls that close a cycle, whose time and calls count for the caller",
         counts.cycles.iter().map(cycle),
     ));
-    for (file, unit) in &spans.assumed_units {
+    notes.extend(spans.tables.iter().flat_map(table));
+    notes
+}
+
+/// What is doubtful about a table.
+fn table(facts: &TableFacts) -> Vec<Note> {
+    let mut notes = Vec::new();
+    let mut add = |kind: NoteKind, text: String| {
+        notes.push(Note {
+            kind,
+            text,
+            place: Some(Place { file: facts.file.clone(), line: None }),
+        });
+    };
+    if let Some(unit) = facts.assumed_unit {
         let text =
             format!("durations are in {unit}; name the column duration_ns, _us or _ms if not");
-        notes.push(Note {
-            kind: Assumed,
-            text,
-            place: Some(Place { file: file.clone(), line: None }),
-        });
+        add(NoteKind::Assumed, text);
+    }
+    if let Some(step) = facts.rounding.step() {
+        let text = format!(
+            "the starts have lost their digits below {step}, so calls in a row may seem parallel; \
+             export the table again with exact times"
+        );
+        add(NoteKind::Warning, text);
+    }
+    if facts.without_service > 0 {
+        let name = if facts.is_named_by_pods { "that of their pod or host" } else { "`unknown`" };
+        let text = format!(
+            "the column of services is empty in {} of {} rows, whose service is now {name}; fill \
+             it with `service.name`",
+            facts.without_service, facts.rows
+        );
+        add(NoteKind::Warning, text);
     }
     notes
+}
+
+/// The services whose names differ only in letter case or Unicode form.
+fn similar_names(model: &Model) -> Option<Note> {
+    let mut by_spelling: SortedMap<String, SortedSet<&str>> = SortedMap::new();
+    for service in &model.services {
+        let plain = service.name.to_lowercase().nfkc().collect();
+        by_spelling.entry(plain).or_default().insert(&service.name);
+    }
+
+    let groups = by_spelling.into_values().filter(|names| names.len() > 1);
+    let groups = groups.map(|names| names.into_iter().collect::<Vec<_>>().join(" and "));
+    let heading = "names that differ only in letter case or Unicode form are separate services; \
+                   if they are one, spell them alike";
+    Note::listing(NoteKind::Warning, heading, groups)
 }
 
 /// What tables have and the model lacks. Values are left out, since they may be private.
@@ -164,6 +206,7 @@ pub(super) fn findings(model: &Model) -> Vec<Note> {
         service.operations.iter().any(|operation| operation_of(&operation.name) == "other")
     });
     notes.extend(corrected_routes(model));
+    notes.extend(similar_names(model));
     if figures.requests < REQUESTS_FOR_QUANTILES {
         let text = format!(
             "these few requests are typical; reliable times and shares need at least \

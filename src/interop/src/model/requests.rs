@@ -44,6 +44,8 @@ pub(super) struct Request {
 pub(super) struct Requests {
     pub(super) spans: Vec<Span>,
     pub(super) list: Vec<Request>,
+    /// The spans that get a connection, each after its request; both by position.
+    pub(super) connects: Vec<(u32, u32)>,
     pub(super) traces: usize,
     /// Spans that occurred before.
     pub(super) duplicates: usize,
@@ -144,7 +146,10 @@ impl Requests {
                 let mut inside = std::mem::take(&mut twins[next - first]);
                 self.instrumented_twice += inside.len();
                 inside.push(span);
-                let mut calls = trace.calls(&mut self.list[next], inside, &mut reached);
+                let mut connects = Vec::new();
+                let mut calls =
+                    trace.calls(&mut self.list[next], inside, &mut connects, &mut reached);
+                self.connects.extend(connects.into_iter().map(|span| (next as u32, span)));
                 calls.sort_by_key(|(call, _)| trace.span(call.outer).start);
                 let start = self.list.len() as u32;
                 self.list[next].calls = start..start + calls.len() as u32;
@@ -213,10 +218,12 @@ impl<'a> Trace<'a> {
     }
 
     /// Walks the inside of a request, and returns its calls, each with the spans that repeat it.
+    /// Of the spans that get a connection, the outermost go into `connects`.
     fn calls(
         &self,
         request: &mut Request,
         mut inside: Vec<u32>,
+        connects: &mut Vec<u32>,
         reached: &mut usize,
     ) -> Vec<(Request, Vec<u32>)> {
         let mut calls: Vec<(Request, Vec<u32>)> = Vec::new();
@@ -224,7 +231,8 @@ impl<'a> Trace<'a> {
             *reached += 1;
             let span = self.span(position);
             let children = self.children(position);
-            if children.is_empty() && span.kind.is_outgoing() && position != request.span {
+            let is_call = span.kind.is_outgoing() && !span.gets_connection();
+            if children.is_empty() && is_call && position != request.span {
                 calls.push((Request::new(Origin::Leaf, position, position), Vec::new()));
             } else if children.is_empty() {
                 request.writes_inside |= span.has_writing_statement();
@@ -235,6 +243,9 @@ impl<'a> Trace<'a> {
                 let inner = self.span(child);
                 let enters = inner.service != span.service
                     || (span.kind.is_outgoing() && inner.kind.is_incoming());
+                if inner.gets_connection() && !span.gets_connection() && !enters {
+                    connects.push(child);
+                }
                 match calls[calls_before..].last_mut() {
                     _ if !enters => inside.push(child),
                     Some((last, twins)) if repeats(span, self.span(last.span), inner) => {

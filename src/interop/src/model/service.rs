@@ -8,8 +8,9 @@ use super::bursts::{self, Observation};
 use super::evidence::{self, Evidence};
 use super::kinds::{Kind, Sorted};
 use super::times::{Bins, Estimate, Figures, most_at_once, quantile, slowest};
+use super::visits::Visits;
 use super::{Bursts, Concurrency, Operation, Role, Service, Target, Throttling};
-use super::{identity, routes, throttling};
+use super::{identity, pools, routes, throttling};
 use crate::traces::{Spans, Symbol};
 
 /// Most operations of one service. Rarer ones become the operation `other`, except for as many
@@ -55,9 +56,10 @@ pub(super) fn fit(
     index: usize,
     (name, role): (Symbol, Role),
     sorted: &mut Sorted,
-    evidence: &[Evidence],
+    all: &Visits,
     names: &Spans,
 ) -> Service {
+    let evidence = &all.evidence;
     let mut operations = Vec::new();
     let mut timed = Vec::new();
     for (traced_name, members) in by_operation(sorted, evidence, names) {
@@ -117,6 +119,7 @@ pub(super) fn fit(
         error_status: evidence::error_status(shown(), role),
         replicas: identity::replicas(&sorted.visits[..sorted.requests], &concurrency),
         concurrency,
+        connection_pools: pools::fit(&sorted.visits[..sorted.requests], &all.leases, names),
         figures: Figures::new(visits().map(|visit| (visit.duration, visit.has_failed))),
         time_inside: quantile(&mut inside, 0.5),
         peak: most_at_once(visits().map(|visit| (visit.sent, visit.duration))),

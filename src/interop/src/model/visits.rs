@@ -10,8 +10,9 @@ use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::evidence::{self, Access, Evidence};
 use super::order::callers_first;
+use super::pools::{self, Lease};
 use super::requests::{Origin, Request, Requests};
-use super::{Role, identity, operations, streams};
+use super::{Role, clock, identity, operations, streams};
 use crate::settings::names::Names;
 use crate::traces::{Instance, Kind, Outcome, Span, Spans, Symbol, System};
 
@@ -22,6 +23,8 @@ const ORPHAN_SHARE_MIN: f64 = 0.05;
 /// A request as its caller saw it.
 #[derive(Clone, Debug)]
 pub(super) struct Visit {
+    /// Its position among the requests.
+    pub(super) request: u32,
     pub(super) service: Symbol,
     pub(super) operation: Symbol,
     pub(super) instance: Instance,
@@ -60,6 +63,7 @@ pub(super) struct Visits {
     pub(super) list: Vec<Visit>,
     pub(super) entries: usize,
     pub(super) evidence: Vec<Evidence>,
+    pub(super) leases: Vec<Lease>,
     /// Every service that is visited; callers first.
     pub(super) services: Vec<(Symbol, Role)>,
     pub(super) counts: Counts,
@@ -86,7 +90,7 @@ pub(super) struct Counts {
 
 impl Visits {
     pub(super) fn new(requests: &Requests, names: &mut Spans) -> Visits {
-        let mut visits = Visits::default();
+        let mut visits = Visits { leases: pools::leases(requests, names), ..Visits::default() };
         let targets = find_targets(requests, names, &mut visits.counts);
         let streams = streams::find(requests, &targets, names);
         let mut entries = find_entries(requests, &targets, &mut visits.counts);
@@ -102,28 +106,24 @@ impl Visits {
         });
         let (evidence, evidence_of) = evidence::gather(requests, operations, names);
         let builder = Builder { requests, names, targets, streams, rank, evidence, evidence_of };
-        let mut sources = Vec::new();
         for entry in entries {
             visits.list.extend(builder.visit(entry, 0, false));
-            sources.push(entry);
         }
-        visits.entries = sources.len();
+        visits.entries = visits.list.len();
         let mut next = 0;
-        while next < sources.len() {
-            let mut calls =
-                builder.calls(sources[next], &mut visits.list[next], &mut visits.counts);
+        while next < visits.list.len() {
+            let mut calls = builder.calls(&mut visits.list[next], &mut visits.counts);
             visits.counts.retried += forgive_retried(&visits.list[next], &mut calls);
             mark_cache_fills(&mut calls, &builder.evidence);
             let start = visits.list.len() as u32;
             visits.list[next].calls = start..start + calls.len() as u32;
-            for (source, call) in calls {
-                sources.push(source);
+            for call in calls {
                 visits.list.push(Visit { caller: Some(next as u32), ..call });
             }
             next += 1;
         }
         visits.evidence = builder.evidence;
-        let roles = roles(requests, &visits.list, &sources);
+        let roles = roles(requests, &visits.list);
         let with_role = |service: Symbol| Some((service, *roles.get(&service)?));
         visits.services = order.into_iter().filter_map(with_role).collect();
         visits
@@ -339,6 +339,7 @@ impl Builder<'_> {
         let duration = if is_async { span.duration } else { outer.duration };
         let outcome = self.requests.outcome(request);
         Some(Visit {
+            request: position,
             service,
             operation,
             instance: if request.origin == Origin::Leaf {
@@ -365,9 +366,9 @@ impl Builder<'_> {
     }
 
     /// The calls of a visit, with those of its calls that close a cycle in their place.
-    fn calls(&self, source: u32, caller: &mut Visit, counts: &mut Counts) -> Vec<(u32, Visit)> {
+    fn calls(&self, caller: &mut Visit, counts: &mut Counts) -> Vec<Visit> {
         let mut calls = Vec::new();
-        let mut open = vec![(source, 0, false)];
+        let mut open = vec![(caller.request, 0, false)];
         while let Some((position, base, is_async)) = open.pop() {
             let request = self.request(position);
             for (position, call) in request.calls.clone().zip(self.requests.calls(request)) {
@@ -383,7 +384,7 @@ impl Builder<'_> {
                     }
                     Some(_) if self.streams[position as usize] => {}
                     Some(visit) if self.rank[&visit.service] > self.rank[&caller.service] => {
-                        calls.push((position, visit));
+                        calls.push(visit);
                     }
                     Some(visit) => {
                         *counts.cycles.entry((caller.service, visit.service)).or_default() += 1;
@@ -393,7 +394,7 @@ impl Builder<'_> {
                 }
             }
         }
-        calls.sort_by_key(|(_, visit)| visit.offset);
+        clock::line_up(&mut calls);
         calls
     }
 }
@@ -402,13 +403,13 @@ impl Builder<'_> {
 ///
 /// Keys are mostly masked, so they are not compared. One lookup can explain several values: Django
 /// stores a page and its headers after one miss.
-fn mark_cache_fills(calls: &mut [(u32, Visit)], evidence: &[Evidence]) {
+fn mark_cache_fills(calls: &mut [Visit], evidence: &[Evidence]) {
     let mut first_lookups = SortedMap::new();
-    for (_, call) in calls.iter().filter(|(_, call)| call.access(evidence) == Access::Lookup) {
+    for call in calls.iter().filter(|call| call.access(evidence) == Access::Lookup) {
         first_lookups.entry(call.service).or_insert(call.offset);
     }
 
-    for (_, call) in calls {
+    for call in calls {
         // A clock that counts milliseconds may give both calls the same start.
         let follows = first_lookups.get(&call.service).is_some_and(|first| *first <= call.offset);
         call.fills_cache = follows && call.access(evidence) == Access::StoresValue;
@@ -419,29 +420,29 @@ fn mark_cache_fills(calls: &mut [(u32, Visit)], evidence: &[Evidence]) {
 ///
 /// The scenario then has the time and the load of the retry. It must not have the error, since its
 /// baseline may not know of a retry in the application's code.
-fn forgive_retried(caller: &Visit, calls: &mut [(u32, Visit)]) -> usize {
+fn forgive_retried(caller: &Visit, calls: &mut [Visit]) -> usize {
     let mut forgiven = 0;
     for position in (0..calls.len()).rev() {
-        let call = &calls[position].1;
-        let is_retried = calls.get(position + 1).is_some_and(|(_, next)| {
+        let call = &calls[position];
+        let is_retried = calls.get(position + 1).is_some_and(|next| {
             (next.service, next.operation) == (call.service, call.operation)
                 && next.offset >= call.offset.saturating_add(call.duration)
                 && !next.has_failed
         });
         if call.has_failed && (caller.is_retried || (is_retried && !caller.has_failed)) {
             forgiven += usize::from(!caller.is_retried);
-            calls[position].1.has_failed = false;
-            calls[position].1.is_retried = true;
+            calls[position].has_failed = false;
+            calls[position].is_retried = true;
         }
     }
     forgiven
 }
 
-fn roles(requests: &Requests, visits: &[Visit], sources: &[u32]) -> SortedMap<Symbol, Role> {
+fn roles(requests: &Requests, visits: &[Visit]) -> SortedMap<Symbol, Role> {
     // Whether a service has spans, receives requests, and begins traces with client spans.
     let mut signs: SortedMap<Symbol, (bool, bool, bool)> = SortedMap::new();
-    for (visit, source) in visits.iter().zip(sources) {
-        let request = &requests.list[*source as usize];
+    for visit in visits {
+        let request = &requests.list[visit.request as usize];
         let (is_traced, serves, is_client) = signs.entry(visit.service).or_default();
         let kind = requests.span(request).kind;
         *is_traced |= request.origin != Origin::Leaf;

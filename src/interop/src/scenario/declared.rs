@@ -297,6 +297,7 @@ fn service(name: &str, methods: Option<&SortedSet<&str>>) -> Service {
         figures: Figures::default(),
         peak: 0,
         concurrency: Concurrency::default(),
+        connection_pools: Vec::new(),
         time_inside: OWN_TIME_MEDIAN / 5.0,
         operations,
         bursts: None,

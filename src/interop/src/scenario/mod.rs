@@ -3,6 +3,7 @@
 //! Either may be missing. What no input states is assumed, marked in the text, and reported.
 
 mod allowances;
+mod connections;
 mod declared;
 mod direct;
 mod join;
@@ -158,7 +159,7 @@ pub fn import(
     if let Ok(ample) = hms_scenario::parse(&draft, &|_| Err(String::new())) {
         ranges::widen(&mut plan, model, &joined, &ample.scenario);
     }
-    narrow::ranges(&mut plan, model, &options.usage, &settings.pools, &mut notes);
+    narrow::ranges(&mut plan, model, options, &settings.pools, &mut notes);
     let scenario = write(&plan, &mut notes);
     let direct = direct::callees(model, &settings.systems, &joined, &mut notes);
     let stack = stack::write(settings, &joined, &direct, &mut notes);

@@ -4,11 +4,11 @@ use hms_machine::format::counted;
 use hms_machine::protocol::Protocol;
 use hms_machine::sorted::SortedSet;
 
-use super::Notes;
 use super::plan::{CORES_MIN, Plan, ServicePlan};
 use super::ranges::{Range, mean_latencies, percentages};
 use super::text::number;
 use super::work::Work;
+use super::{Notes, Options, connections};
 use crate::model::{Model, QUOTA_PERIOD, Role, Service};
 use crate::note::{Note, NoteKind};
 use crate::settings::Pool;
@@ -104,15 +104,17 @@ fn cpu_use(plan: &ServicePlan<'_>, cores: f64) -> String {
 pub(super) fn ranges(
     plan: &mut Plan<'_>,
     model: &Model,
-    usage: &Usage,
+    options: &Options,
     pools: &[Pool],
     notes: &mut Notes,
 ) {
-    set_peaks(&mut plan.peaks, model, usage, notes);
+    set_peaks(&mut plan.peaks, model, &options.usage, notes);
     bound_queueing(plan, model, notes);
+    let busy_ends: Vec<u32> = plan.services.iter().map(|plan| plan.ranges.workers.low).collect();
     fit_runtimes(plan, model);
     set_worker_processes(plan, model, notes);
     set_pools(plan, model, pools, notes);
+    connections::limit_workers(plan, model, &busy_ends, options.sampling, notes);
 }
 
 fn set_peaks(peaks: &mut [Range<f64>], model: &Model, usage: &Usage, notes: &mut Notes) {

@@ -78,7 +78,7 @@ pub fn read_arranged(
     wire::drop_ineffective(&model, &loads, &settings.systems, &mut joined, notes);
     let options = &Options::new(&scenario.name);
     let mut plan = Plan::new(&model, &joined, &settings.systems, options, notes);
-    narrow::ranges(&mut plan, &model, &options.usage, &settings.pools, notes);
+    narrow::ranges(&mut plan, &model, options, &settings.pools, notes);
     let writer = Writer {
         model: &model,
         plan: &plan,
@@ -168,6 +168,7 @@ fn outline(scenario: &Scenario) -> Model {
         figures: Figures::default(),
         peak: 0,
         concurrency: Concurrency::default(),
+        connection_pools: Vec::new(),
         time_inside: 0.0,
         operations: service.operations.iter().map(operation).collect(),
         bursts: None,

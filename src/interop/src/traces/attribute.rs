@@ -7,6 +7,7 @@
 use hms_machine::protocol::Protocol;
 
 use super::Flaw;
+use super::connections::gets_connection;
 use super::effect::{Effect, is_sql_setting};
 use super::exchange::{
     Address, Exchange, Recorder, Status, System, http_method, is_key_value_store,
@@ -439,6 +440,15 @@ impl Draft {
         }
         if self.has_health_path && may_be_probe(spans.name(self.span.name), &self.exchange, spans) {
             self.span.flags.set(Flags::HEALTH_CHECK);
+        }
+        if !self.span.kind.is_incoming()
+            && gets_connection(
+                spans.name(self.span.name),
+                &self.exchange,
+                spans.name(self.exchange.peer),
+            )
+        {
+            self.span.flags.set(Flags::GETS_CONNECTION);
         }
         if self.is_sampled_by_chance {
             self.exchange.sampling = self.exchange.sampling.or(self.sampler_parameter);

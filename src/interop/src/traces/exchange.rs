@@ -55,6 +55,12 @@ pub(crate) struct Exchange {
 }
 
 impl Exchange {
+    /// Whether the callee is a database, a cache or a broker.
+    pub(crate) fn is_of_store(&self, peer: &str) -> bool {
+        let system = self.system.or_else(|| System::of_peer(peer));
+        matches!(system, Some(System::Store | System::TcpStore))
+    }
+
     /// Whether `SET` may store data, and not just a variable of the connection as in SQL.
     pub(crate) fn may_be_key_value(&self, peer: &str) -> bool {
         self.is_key_value

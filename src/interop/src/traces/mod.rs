@@ -4,11 +4,13 @@
 //! with the size of the file. Of the attributes, only those in `attribute.rs` are looked at.
 
 mod attribute;
+mod connections;
 mod effect;
 mod exchange;
 mod json;
 mod probes;
 mod protobuf;
+mod rounding;
 mod runtime;
 mod sampling;
 mod span;
@@ -19,13 +21,14 @@ mod tests;
 use std::cell::Cell;
 use std::io::{self, BufRead, BufReader, Read};
 
+pub(crate) use self::connections::{DefaultSize, asks_pool, default_size};
 pub(crate) use self::effect::{Effect, is_reading_name};
 pub(crate) use self::exchange::{Address, Exchange, Recorder, Status, System, http_method};
 pub(crate) use self::runtime::Runtime;
 pub(crate) use self::span::{Instance, Kind, Location, Outcome, Span, SpanKey, Symbol};
 pub use self::span::{SPANS_MAX, Spans};
 pub use self::table::SpanTable;
-pub(crate) use self::table::service_of_pod;
+pub(crate) use self::table::{TableFacts, service_of_pod};
 use crate::error::BadInput;
 use crate::source::Place;
 
@@ -85,9 +88,10 @@ pub fn recognize(head: &[u8]) -> Option<Format> {
     if let Some(framing) = protobuf::recognize(head) {
         return Some(Format::OtlpProtobuf(framing));
     }
-    let text = String::from_utf8_lossy(head.strip_prefix(BYTE_ORDER_MARK).unwrap_or(head));
+    let head = head.strip_prefix(BYTE_ORDER_MARK).unwrap_or(head);
+    let text = String::from_utf8_lossy(head);
     let text = text.trim_start();
-    if text.starts_with(['{', '[']) { json::recognize(text) } else { table::recognize(text) }
+    if text.starts_with(['{', '[']) { json::recognize(text) } else { table::recognize(head) }
 }
 
 /// Adds the spans of a decompressed file, and returns its format.
@@ -110,7 +114,8 @@ fn read_stream(file: &str, input: &mut dyn Read, spans: &mut Spans) -> Result<Fo
         let fix = "give OTLP (JSON or protobuf), Jaeger JSON, Zipkin v2 JSON, or a table of spans";
         return Err(Flaw::new("the file has no traces in a known format", fix).at(file, None));
     };
-    let mut whole = head.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&head).chain(input);
+    let head = head.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&head);
+    let mut whole = head.chain(input);
     let pending = Cell::new(0);
     let input =
         BufReader::with_capacity(HEAD_BYTES, Bounded { inner: &mut whole, pending: &pending });
@@ -120,7 +125,7 @@ fn read_stream(file: &str, input: &mut dyn Read, spans: &mut Spans) -> Result<Fo
         Format::Jaeger => json::read(file, input, json::Level::Jaeger, &pending, spans),
         Format::Zipkin => json::read(file, input, json::Level::ZipkinSpan, &pending, spans),
         Format::OtlpProtobuf(framing) => protobuf::read(file, input, framing, &pending, spans),
-        Format::Csv { delimiter } => table::read_csv(file, input, delimiter, &pending, spans),
+        Format::Csv { .. } => table::read_csv(file, head, input, &pending, spans),
     }?;
     if spans.seen() == before {
         let fix = "export a period with requests, or leave the file out";

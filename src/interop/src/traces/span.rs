@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Flaw;
 use super::exchange::Exchange;
 use super::runtime::Runtime;
+use super::table::TableFacts;
 use crate::label::is_among;
 
 /// Most spans of one import. They take about 3 GB.
@@ -120,6 +121,7 @@ impl Flags {
     pub(super) const FOLLOWS_FROM: u8 = 8;
     pub(super) const CLIENT_ERROR: u8 = 16;
     pub(super) const WRITING_STATEMENT: u8 = 32;
+    pub(super) const GETS_CONNECTION: u8 = 64;
 
     pub(super) fn set(&mut self, flag: u8) {
         self.0 |= flag;
@@ -163,6 +165,11 @@ impl Span {
         self.flags.has(Flags::WRITING_STATEMENT)
     }
 
+    /// Whether it only opens a connection, or takes one from a pool.
+    pub(crate) fn gets_connection(&self) -> bool {
+        self.flags.has(Flags::GETS_CONNECTION)
+    }
+
     /// Whether its name, path or user agent is that of a health check or a scrape of metrics.
     pub(crate) fn is_health_check(&self) -> bool {
         self.flags.has(Flags::HEALTH_CHECK)
@@ -184,8 +191,8 @@ pub struct Spans {
     pub(crate) untimed: usize,
     /// The files that were read.
     pub(crate) files: Vec<String>,
-    /// Tables whose durations have no stated unit, with the unit that was taken.
-    pub(crate) assumed_units: Vec<(String, &'static str)>,
+    /// The files that are tables.
+    pub(crate) tables: Vec<TableFacts>,
     /// The columns of tables that were not read.
     pub(crate) unused_columns: BTreeSet<String>,
     /// For each column of a table, the number of values that were not understood.

@@ -7,12 +7,14 @@
 //! A table needs the columns `trace_id`, `span_id`, `parent_id`, `service` or `pod`, `start_time`,
 //! and `end_time` or `duration_us` (or `_ns`, `_ms`). `name`, `kind`, `status`, `peer` and
 //! `namespace` are optional, and so are columns named after OpenTelemetry's attributes, such as
-//! `http.method` and `db.statement`. Decimal commas are rejected.
+//! `http.method` and `db.statement`. Decimal commas are rejected. A title, or a spreadsheet's
+//! `sep=,`, may stand above the header.
 
 use std::cell::Cell;
-use std::io::BufRead;
+use std::io::{self, Read};
 
 use super::attribute::{Attribute, Draft, POD_NAME, PROCESS, STATED_PEER};
+use super::rounding::Rounding;
 use super::span::{NAME_LENGTH_MAX, Spans, parse_id, parse_span_id};
 use super::{Flaw, Format, Input};
 use crate::error::BadInput;
@@ -67,6 +69,9 @@ const ATTRIBUTES: [(Attribute, &[&str]); 27] = [
     (Attribute::Statement, &["dboperation", "dboperationname"]),
 ];
 
+/// Most lines above the header.
+const TITLE_LINES_MAX: usize = 20;
+
 /// How exporters write an empty field.
 const NULLS: [&str; 6] = ["null", "none", "nan", "nil", "-", "\\N"];
 
@@ -93,6 +98,26 @@ pub struct SpanTable {
     error: Option<usize>,
     start: TimeColumn,
     length: Length,
+}
+
+/// What the rows of a table show together.
+#[derive(Debug, Default)]
+pub(crate) struct TableFacts {
+    pub(crate) file: String,
+    /// The unit that was taken for its durations, if it states none.
+    pub(crate) assumed_unit: Option<&'static str>,
+    pub(crate) rows: usize,
+    /// The rows in which the column of services is empty, and whether pods name any of them.
+    pub(crate) without_service: usize,
+    pub(crate) is_named_by_pods: bool,
+    pub(crate) rounding: Rounding,
+}
+
+impl TableFacts {
+    /// Fails if its times have lost so many digits that a model would be wrong.
+    pub(crate) fn check(&self) -> Result<(), BadInput> {
+        self.rounding.check().map_err(|flaw| flaw.at(&self.file, None))
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -224,20 +249,31 @@ impl SpanTable {
         field: &dyn Fn(usize) -> &'a str,
         spans: &mut Spans,
     ) -> Result<(), BadInput> {
-        if spans.files.last() != Some(&self.file) {
+        let known = spans.tables.pop_if(|facts| facts.file == self.file);
+        let mut facts = known.unwrap_or_else(|| {
             let name = |column: usize| match self.names[column].as_str() {
                 "" => format!("column {}", column + 1),
                 name => name.to_owned(),
             };
             spans.unused_columns.extend(self.unused_columns().into_iter().map(name));
             spans.add_file(&self.file);
+            TableFacts { file: self.file.clone(), ..TableFacts::default() }
+        });
+
+        let before = spans.list.len();
+        self.read_row(field, &mut facts, spans).map_err(|flaw| flaw.at(&self.file, Some(line)))?;
+        facts.rows += 1;
+        if let Some(span) = spans.list.get(before) {
+            facts.rounding.add(span);
         }
-        self.read_row(field, spans).map_err(|flaw| flaw.at(&self.file, Some(line)))
+        spans.tables.push(facts);
+        Ok(())
     }
 
     fn read_row<'a>(
         &self,
         field: &dyn Fn(usize) -> &'a str,
+        facts: &mut TableFacts,
         spans: &mut Spans,
     ) -> Result<(), Flaw> {
         let optional = |column: Option<usize>| {
@@ -260,7 +296,12 @@ impl SpanTable {
             draft.span.parent = parse_span_id(parent);
         }
         let service = match optional(self.service) {
-            "" => service_of_pod(optional(self.pod)),
+            "" => {
+                let pod = optional(self.pod);
+                facts.without_service += usize::from(self.service.is_some() || pod.is_empty());
+                facts.is_named_by_pods |= !pod.is_empty();
+                service_of_pod(pod)
+            }
             service => service,
         };
         draft.set_name(optional(self.name), spans);
@@ -285,7 +326,7 @@ impl SpanTable {
             draft.infer_kind();
         }
         draft.locate(spans);
-        self.read_times(field, &mut draft, spans)?;
+        self.read_times(field, &mut draft, facts)?;
         draft.finish(spans)
     }
 
@@ -293,7 +334,7 @@ impl SpanTable {
         &self,
         field: &dyn Fn(usize) -> &'a str,
         draft: &mut Draft,
-        spans: &mut Spans,
+        facts: &mut TableFacts,
     ) -> Result<(), Flaw> {
         let (Length::End(column) | Length::Duration(column)) = self.length;
         let start = field(self.start.position).trim();
@@ -301,28 +342,35 @@ impl SpanTable {
         if start.is_empty() || length.is_empty() {
             return Ok(());
         }
-        let unreadable = |what: &str| {
-            let fix = "write times as numbers since 1970 or as RFC 3339, or end the column's name \
-                       with its unit, as in start_ms; remove repeated headers";
+        let unreadable = |what: &str, text: &str| {
+            let has_separators = text.bytes().all(|byte| b"0123456789,. '+E".contains(&byte))
+                && text.parse::<f64>().is_err();
+            let fix = if has_separators {
+                "write numbers with all their digits, a decimal point and no other separator; \
+                 export the table again if a spreadsheet has saved it"
+            } else {
+                "write times as numbers since 1970 or as RFC 3339, or end the column's name with \
+                 its unit, as in start_ms; remove repeated headers"
+            };
             Flaw::new(format!("the {what} of a span cannot be read"), fix)
         };
         let (start, start_unit) =
-            parse_instant(start, self.start.unit).ok_or_else(|| unreadable("start"))?;
+            parse_instant(start, self.start.unit).ok_or_else(|| unreadable("start", start))?;
         draft.start = Some(start);
         if let Length::End(_) = self.length {
-            draft.end =
-                Some(parse_instant(length, column.unit).ok_or_else(|| unreadable("end"))?.0);
+            draft.end = Some(
+                parse_instant(length, column.unit).ok_or_else(|| unreadable("end", length))?.0,
+            );
             return Ok(());
         }
         // Jaeger's tables have both in µs, and ClickHouse's have dates and ns.
         let unit = column.unit.unwrap_or(start_unit);
-        let is_noted = spans.assumed_units.last().is_some_and(|(file, _)| *file == self.file);
-        if column.unit.is_none() && !is_noted {
-            let name =
-                UNITS.iter().find(|(nanos, _)| *nanos == unit).map_or("", |(_, ends)| ends[0]);
-            spans.assumed_units.push((self.file.clone(), name));
+        if column.unit.is_none() && facts.assumed_unit.is_none() {
+            let named = UNITS.iter().find(|(nanos, _)| *nanos == unit);
+            facts.assumed_unit = named.map(|(_, endings)| endings[0]);
         }
-        draft.span.duration = parse_nanos(length, unit).ok_or_else(|| unreadable("duration"))?;
+        draft.span.duration =
+            parse_nanos(length, unit).ok_or_else(|| unreadable("duration", length))?;
         Ok(())
     }
 }
@@ -405,46 +453,92 @@ fn parse_date(text: &str) -> Option<u64> {
     u64::try_from(seconds).ok()?.checked_mul(1_000_000_000)?.checked_add(nanos)
 }
 
-/// A table of spans is one whose first line names a trace id and a span id.
-pub(super) fn recognize(head: &str) -> Option<Format> {
-    let line = head.lines().next()?;
-    let delimiter = [b',', b';', b'\t'].into_iter().find(|delimiter| {
-        let header = Header::new(line.split(char::from(*delimiter)));
-        header.find(TRACE).is_some() && header.find(ID).is_some()
-    })?;
-    Some(Format::Csv { delimiter })
+/// Where the header of a table stands, and how its rows are written.
+struct Layout {
+    delimiter: u8,
+    /// The lines above the header, and their bytes.
+    title_lines: usize,
+    title_bytes: usize,
+    has_crlf: bool,
 }
 
+impl Layout {
+    /// The header is the first line that names a trace id and a span id.
+    fn find(head: &[u8]) -> Option<Layout> {
+        let lines = head.split_inclusive(|byte| *byte == b'\n');
+        let mut title_bytes = 0;
+        for (title_lines, line) in lines.clone().take(TITLE_LINES_MAX + 1).enumerate() {
+            let text = String::from_utf8_lossy(line);
+            let is_first = head[..title_bytes].trim_ascii().is_empty();
+            let delimiter = [b',', b';', b'\t'].into_iter().find(|delimiter| {
+                let header = Header::new(text.split(char::from(*delimiter)));
+                let has_ids = header.find(TRACE).is_some() && header.find(ID).is_some();
+
+                // Further down, such names may as well be the arguments of a function.
+                let begins_table = || {
+                    let mut rows = lines.clone().skip(title_lines + 1);
+                    let row = rows.find(|row| !row.trim_ascii().is_empty()).unwrap_or_default();
+                    header.find_time(START).is_some()
+                        && row.split(|byte| byte == delimiter).count() >= header.0.len()
+                        && !text.trim_end().ends_with([')', ':', '{'])
+                };
+                has_ids && (is_first || begins_table())
+            });
+            if let Some(delimiter) = delimiter {
+                let has_crlf = line.ends_with(b"\r\n");
+                return Some(Layout { delimiter, title_lines, title_bytes, has_crlf });
+            }
+            title_bytes += line.len();
+        }
+        None
+    }
+
+    /// The line of the row that the parser has read between two of its positions.
+    fn line(&self, before: &csv::Position, after: &csv::Position, row: &[u8]) -> usize {
+        // The parser stops before the line feed of a CRLF, and skips empty lines with the next row.
+        let breaks = row.iter().filter(|byte| **byte == b'\n').count() as u64;
+        let from_start = before.line() + u64::from(self.has_crlf);
+        let from_end = after.line().saturating_sub(breaks + u64::from(!self.has_crlf));
+        self.title_lines + from_start.max(from_end) as usize
+    }
+}
+
+pub(super) fn recognize(head: &[u8]) -> Option<Format> {
+    Layout::find(head).map(|layout| Format::Csv { delimiter: layout.delimiter })
+}
+
+/// Reads a table that [`recognize`] has found in `head`, with which `input` begins.
 pub(super) fn read_csv(
     file: &str,
+    head: &[u8],
     mut input: Input<'_>,
-    delimiter: u8,
     pending: &Cell<usize>,
     spans: &mut Spans,
 ) -> Result<(), BadInput> {
-    // With CRLF, the parser places a row before the line feed of the row above.
-    let head = input.fill_buf().map_err(|error| Flaw::unreadable(&error).at(file, None))?;
-    let has_crlf =
-        head.split(|byte| *byte == b'\n').next().is_some_and(|line| line.ends_with(b"\r"));
-    let line_of = |position: &csv::Position| position.line() as usize + usize::from(has_crlf);
+    let layout = Layout::find(head).expect("the table was recognized by its header");
+    let unreadable = |error: io::Error| Flaw::unreadable(&error).at(file, None);
+    input.read_exact(&mut vec![0; layout.title_bytes]).map_err(unreadable)?;
     let explain = |error: csv::Error| {
         let flaw = match error.kind() {
             csv::ErrorKind::Io(error) => Flaw::unreadable(error),
             _ => Flaw::new("the row is not UTF-8", "save the table as UTF-8"),
         };
-        flaw.at(file, error.position().map(line_of))
+        flaw.at(file, error.position().map(|start| layout.line(start, start, &[])))
     };
-    let mut csv = csv::ReaderBuilder::new().delimiter(delimiter).flexible(true).from_reader(input);
+    let mut csv =
+        csv::ReaderBuilder::new().delimiter(layout.delimiter).flexible(true).from_reader(input);
     let header = csv.headers().map_err(explain)?;
     let width = header.len();
     let table = SpanTable::new(file, &header.iter().collect::<Vec<_>>())?;
+
     let mut row = csv::StringRecord::new();
     while csv.read_record(&mut row).map_err(explain)? {
         if row.as_slice().trim().is_empty() {
             continue;
         }
         pending.set(0);
-        let line = row.position().map_or(0, line_of);
+        let end = csv.position();
+        let line = layout.line(row.position().unwrap_or(end), end, row.as_slice().as_bytes());
         if row.len() != width {
             let cause = format!("the row has {} columns, and the header has {width}", row.len());
             let fix = "if the file is truncated, export it again; keep one table in each file";

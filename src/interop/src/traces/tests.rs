@@ -200,3 +200,38 @@ fn rows_of_another_container_name_their_service_by_its_pod() {
         );
     }
 }
+
+#[test]
+fn a_title_may_stand_above_the_header_and_counts_in_line_numbers() {
+    let table = CSV.trim_start_matches('\u{feff}');
+    for title in ["sep=;\r\n", "\u{feff}Spans of \"shop;;\r\n\r\n", "\r\n# one\r\n# two\r\n"] {
+        for ending in ["\r\n", "\n"] {
+            let file = format!("{title}{table}").replace("\r\n", ending);
+            let mut spans = Spans::default();
+            read("t", file.as_bytes(), &mut spans).unwrap();
+            assert_eq!(spans.list.len(), 2, "{file}");
+
+            for gap in ["", ending] {
+                let damaged = format!("{file}{gap}soon;a;3;1;read;Server;db;1;{ending}");
+                let expected = format!("t:{}: the start", damaged.lines().count());
+                let message = rejection(damaged.as_bytes());
+                assert!(message.starts_with(&expected), "{damaged}{message}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_program_that_names_the_columns_is_no_table() {
+    let program =
+        "import log\ndef f(a, trace_id, span_id, start):\n  g(a, trace_id, span_id, start)";
+    assert_eq!(recognize(program.as_bytes()), None);
+}
+
+#[test]
+fn a_number_with_separators_is_told_how_to_write_it() {
+    for number in ["2,000,000", "2.000.000", "2 000 000", "2,0E+06"] {
+        let message = rejection(CSV.replace("2000000", number).as_bytes());
+        assert!(message.starts_with("t:3: the duration") && message.contains("decimal point"));
+    }
+}

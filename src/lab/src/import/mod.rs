@@ -128,6 +128,7 @@ pub enum Error {
 /// The heading of a kind of note, and its key in JSON.
 pub fn heading(kind: NoteKind) -> &'static str {
     match kind {
+        NoteKind::Warning => "warning",
         NoteKind::Measured => "measured",
         NoteKind::Read => "read",
         NoteKind::Inferred => "inferred",
@@ -155,6 +156,7 @@ impl Outcome {
             "scenario": self.scenario.display().to_string(),
             "stack": self.stack.display().to_string(),
             "services": scenario.services.iter().map(|service| &service.name).collect::<Vec<_>>(),
+            "warning": notes(NoteKind::Warning),
             "measured": notes(NoteKind::Measured),
             "read": notes(NoteKind::Read),
             "inferred": notes(NoteKind::Inferred),

@@ -1,6 +1,8 @@
+mod clock;
 mod conventions;
 mod identity;
 mod periods;
+pub(crate) mod pools;
 mod routes;
 mod tables;
 mod throttling;
@@ -30,6 +32,10 @@ pub(crate) fn spans<'a>(traces: impl Iterator<Item = (u64, Trace<'a>)>) -> Spans
             csv += &format!("{number},{}\n", fields.join(","));
         }
     }
+    read(&csv)
+}
+
+fn read(csv: &str) -> Spans {
     let mut spans = Spans::default();
     traces::read("t", csv.as_bytes(), &mut spans).unwrap();
     spans
@@ -44,9 +50,7 @@ pub(crate) fn table(columns: &str, rows: impl IntoIterator<Item = impl ToString>
         trace += u32::from(row.starts_with("1,"));
         csv += &format!("{trace},{trace}00,5,{row}\n");
     }
-    let mut spans = Spans::default();
-    traces::read("t", csv.as_bytes(), &mut spans).unwrap();
-    spans
+    read(&csv)
 }
 
 fn service_names(model: &Model) -> String {

@@ -38,3 +38,34 @@ fn unused_columns_and_unknown_values_are_reported_without_the_values() {
     assert!(says(&model, "by column: error (1), kind (1), status (2)"));
     assert!(!says(&model, "hunter2"));
 }
+
+/// 200 requests in 82 s, with their times in a spreadsheet's notation of so many decimals.
+fn rounded(decimals: usize, has_ends: bool) -> Result<Model, BadInput> {
+    let length = if has_ends { "end_us" } else { "duration_us" };
+    let mut csv = format!("trace_id,span_id,parent_id,service,start_us,{length}\n");
+    for trace in 1..=200 {
+        let start = 1_767_261_600_000_000.0 + 410_123.0 * f64::from(trace);
+        let length = if has_ends { start + 20_000.0 } else { 20_000.0 };
+        csv += &format!("{trace},1,,web,{start:.decimals$E},{length:.decimals$E}\n");
+    }
+    measure(read(&csv))
+}
+
+#[test]
+fn times_that_have_lost_their_digits_are_named() {
+    for (decimals, has_ends, cause) in [
+        (5, false, "all starts are the same, so the rate"),
+        (7, false, "multiples of 100 s, so the rate"),
+        (8, false, "multiples of 10 s, so the rate"),
+        (10, true, "multiples of 0.1 s, so the durations"),
+    ] {
+        let error = rounded(decimals, has_ends).unwrap_err();
+        assert!(error.cause.contains(cause) && error.fix.contains("spreadsheet"), "{error}");
+    }
+    for (decimals, step) in [(9, "1 s"), (11, "0.01 s")] {
+        let model = rounded(decimals, false).unwrap();
+        assert!(says(&model, &format!("lost their digits below {step}")), "{:?}", model.notes);
+        assert!((model.rate(&model.figures).unwrap() - 2.44).abs() < 0.05);
+    }
+    assert!(!says(&rounded(12, false).unwrap(), "digits"));
+}

@@ -4,6 +4,7 @@ use hms_machine::{Distribution, Purpose, Seed, Streams};
 
 use super::*;
 use crate::model::measure;
+use crate::model::tests::pools::{NODE, Pooled};
 use crate::model::tests::{spans, table};
 
 /// The first service of an import that is a valid scenario.
@@ -97,4 +98,39 @@ fn a_fast_operation_rules_out_the_queueing_that_a_slow_one_could_hide() {
     let web = service(&model, &SystemSettings::default(), 1.0);
     // By Erlang's C formula, 6 % of the requests wait if 4 of 8 workers are busy.
     assert!(web["workers"][0].as_integer().unwrap() > 8, "{}", web["workers"]);
+}
+
+#[test]
+fn a_pool_of_connections_gives_the_workers_that_have_its_capacity() {
+    let java = Pooled { span: "HikariDataSource.getConnection,,", language: "java", ..NODE };
+    let python = Pooled { span: "connect,client,postgresql", language: "python", ..NODE };
+    for (pooled, workers) in [
+        (NODE, "2"),
+        // Requests hold their connection for half of their time.
+        (Pooled { afterwards: 50_000, ..NODE }, "4"),
+        (java, "2"),
+        // Nothing waits, so the library's default counts.
+        (Pooled { size: 50, ..NODE }, "10"),
+        (Pooled { size: 50, ..java }, "10"),
+        // Here the server's own workers are fewer.
+        (Pooled { size: 50, afterwards: 50_000, busy: 0.05, ..python }, "[2, 16]"),
+    ] {
+        let api = service(&pooled.model(), &SystemSettings::default(), 1.0);
+        assert_eq!(api["workers"].to_string(), workers, "{}", pooled.span);
+    }
+}
+
+#[test]
+fn a_pool_that_exceeds_its_default_has_at_least_the_connections_in_use() {
+    let model = Pooled { size: 50, busy: 12.0, ..NODE }.model();
+    let in_use = i64::from(model.services[0].connection_pools[0].most_in_use);
+    let api = service(&model, &SystemSettings::default(), 1.0);
+    let [low, high] = [0, 1].map(|end| api["workers"][end].as_integer().unwrap());
+    assert!(in_use > 12 && (in_use..in_use + 3).contains(&low) && high >= 100, "{low} {high}");
+}
+
+#[test]
+fn sampled_traces_do_not_measure_a_pool() {
+    let api = service(&NODE.model(), &SystemSettings::default(), 0.5);
+    assert_eq!(api["workers"].as_integer(), Some(10));
 }
