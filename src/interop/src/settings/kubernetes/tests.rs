@@ -64,7 +64,6 @@ fn the_workloads_behind_a_service_are_one_service_and_no_value_is_copied() {
         container: Some("server".into()),
         pods: Some(super::Pods {
             hosts: vec!["cart".into()],
-            new_probe_only_connects: true,
             scaled_range: Some((4, 4)),
             ..Default::default()
         }),
