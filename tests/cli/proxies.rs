@@ -112,7 +112,7 @@ fn a_review_finds_the_gain_of_a_second_location() {
 #[test]
 fn harm_is_not_judged_if_an_unread_line_could_prevent_it() {
     let bench = behind(&with_retries_in("/posts/"));
-    let found = review(&bench, &with_retries_in(r"~ ^/posts/\w+$"), "not_judged");
+    let found = review(&bench, &with_retries_in(r"~ ^/posts/(?!new)"), "not_judged");
     assert_eq!(found["findings"][0]["kind"], "new");
     assert_eq!(found["not_judged"][0]["place"]["line"], 6);
     review(&bench, &NGINX.replace("server {", "server {\ngzip on;"), "harm");
