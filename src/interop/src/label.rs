@@ -221,7 +221,12 @@ fn without_ids(word: &str) -> String {
         digits >= 3 || (digits > 0 && digits == part.len()) || part.contains(['@', '%'])
     };
     let mut parts: Vec<&str> = path.split('/').collect();
+    // Proxies route by the version in `/api/2/search`.
+    let version = parts.windows(3).position(|three| three[0] == "api" && three[1].len() == 1);
     for (place, part) in parts.iter_mut().enumerate() {
+        if version.is_some_and(|before| place == before + 1) && part.parse::<u8>().is_ok() {
+            continue;
+        }
         // Before the first slash, a dot joins the parts of a method's name.
         if is_id(part) || is_token(part) || (place > 0 && is_dotted_name(part)) {
             *part = "{id}";
@@ -261,6 +266,8 @@ mod tests {
             ("/shop.v1.Cart/Get", "Get"),
             ("Cart/Get", "Get"),
             ("GET /api/v2/cart", "GET /api/v2/cart"),
+            ("GET /rest/api/2/issue/7", "GET /rest/api/2/issue/{id}"),
+            ("GET /api/7", "GET /api/{id}"),
             ("HTTP GET", "HTTP GET"),
             ("GET /users/7/orders/a81f22c0?token=abc", "GET /users/{id}/orders/{id}"),
             ("get /users/ann@example.com", "get /users/{id}"),

@@ -17,6 +17,8 @@ pub struct Coverage {
     pub unread_remedies: SortedMap<Place, Option<String>>,
     /// The rules of which the model cannot tell which requests they take.
     pub undecided: Vec<UndecidedRule>,
+    /// The backends whose operations need not all take one rule, so that an export decides for each.
+    pub(crate) divided: SortedSet<String>,
 }
 
 /// A rule that may give some calls other values than the model does.

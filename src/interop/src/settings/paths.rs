@@ -8,9 +8,6 @@ use crate::route::is_parameter;
 /// The regular expression for any segment of a path.
 const ANY_SEGMENT: &str = "[^/]+";
 
-/// The most texts into which the choices of a regular expression are expanded.
-const ALTERNATIVES_MAX: usize = 64;
-
 /// Whether one of them holds.
 pub(super) fn any(values: impl IntoIterator<Item = Option<bool>>) -> Option<bool> {
     let mut result = Some(false);
@@ -93,65 +90,4 @@ pub(super) fn typical(template: &str) -> String {
         _ => segment.to_owned(),
     });
     segments.collect::<Vec<_>>().join("/")
-}
-
-/// Whether a regular expression is found in a path.
-pub(super) fn is_found(expression: &str, path: &str) -> Option<bool> {
-    any(alternatives(expression)?.iter().map(|one| is_found_without_choices(one, path)))
-}
-
-/// `a(b|c)` as `ab` and `ac`; `None` if groups are nested or repeated.
-fn alternatives(expression: &str) -> Option<Vec<String>> {
-    let mut pieces = expression.split('(');
-    let mut texts = vec![pieces.next()?.to_owned()];
-    for piece in pieces {
-        let (group, rest) = piece.trim_start_matches("?:").split_once(')')?;
-        let mut choices: Vec<&str> = group.split('|').collect();
-        if rest.starts_with('?') {
-            choices.push("");
-        }
-        let rest = rest.trim_start_matches('?');
-        let is_special = group.starts_with('?') || rest.starts_with(['*', '+', '{']);
-        if is_special || texts.len() * choices.len() > ALTERNATIVES_MAX {
-            return None;
-        }
-        texts = (texts.iter())
-            .flat_map(|text| choices.iter().map(move |choice| format!("{text}{choice}{rest}")))
-            .collect();
-    }
-    let has_choices = texts.iter().any(|text| text.contains(['|', ')']));
-    (!has_choices && !expression.contains("\\(")).then_some(texts)
-}
-
-fn is_found_without_choices(expression: &str, path: &str) -> Option<bool> {
-    let expression = expression.trim_end_matches(".*$").trim_end_matches(".*");
-    if let Some(is_match) = compare(path, "reg", expression) {
-        return Some(is_match);
-    }
-
-    // Whatever the rest means, a match has the plain text with which the expression begins.
-    let mut rest = expression.trim_start_matches('^');
-    let mut start = String::new();
-    loop {
-        let (sign, after) = match (rest.strip_prefix("\\."), rest.chars().next()) {
-            (Some(after), _) => ('.', after),
-            (None, Some(sign)) if is_plain(sign) => (sign, &rest[1..]),
-            (None, _) => break,
-        };
-        if after.starts_with(['?', '*', '{']) {
-            break;
-        }
-        start.push(sign);
-        rest = after;
-    }
-
-    if expression.starts_with('^') {
-        return compare(path, "beg", &start).filter(|begins| !begins);
-    }
-    match rest {
-        _ if path.split('/').any(is_parameter) => None,
-        "" => Some(path.contains(&start)),
-        "$" => Some(path.ends_with(&start)),
-        _ => (!path.contains(&start)).then_some(false),
-    }
 }

@@ -272,7 +272,8 @@ fn split_services<'a>(
     proxy: &Proxy,
     backends: &SortedMap<&str, Vec<String>>,
 ) -> SortedSet<&'a str> {
-    let mut named = SortedSet::new();
+    let mut named: SortedSet<_> =
+        found.coverage.divided.iter().map(|name| Some(name.as_str())).collect();
     for setting in request.baseline.iter().chain(request.changes).chain(&found.settings) {
         if let Scope::Calls { to, operation: Some(_), .. } = &setting.scope
             && (proxy.is_of_route)(&setting.key)

@@ -3,11 +3,11 @@
 use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::attempts;
-use super::locations::Passage;
+use super::passage::{self, Passage};
 use super::routes::{Route, Routes, is_setting};
 use super::services::{self, CONDITIONS, Policy, Service};
 use super::syntax::Directive;
-use crate::note::NoteKind;
+use crate::note::{Note, NoteKind};
 use crate::settings::proxy::note_statuses;
 use crate::settings::recorder::{Recorder, note};
 use crate::settings::{Coverage, KnownOperation, Scope, SystemSettings, UndecidedRule, Value};
@@ -27,23 +27,27 @@ pub(super) struct Calls<'a> {
 impl Calls<'_> {
     /// Records the first location for all calls, and for each operation what differs from that.
     pub(super) fn record(&self, found: &mut SystemSettings) {
-        let Some(first) = self.service.routes.first() else { return };
+        if self.service.routes.is_empty() {
+            return;
+        }
         let mut recorder = Recorder { found, scope: Scope::calls_to(self.name) };
-        for (key, value, place) in values(first) {
+        for (key, value, place) in self.values(Some(0)) {
             if key != "retry.non_idempotent" || value == Value::Switch(true) {
                 recorder.push(key, value, place);
             }
         }
 
+        let traced = passage::paths(self.known.iter().map(|operation| &operation.wire));
         let mut passages = Vec::new();
         for operation in self.known {
-            let passage = Passage::of(self.all, self.service, operation.wire.path.as_deref());
+            let passage =
+                Passage::of(self.all, self.service, operation.wire.path.as_deref(), &traced);
             recorder.scope = Scope::Calls {
                 from: None,
                 to: Some(self.name.to_owned()),
                 operation: Some(operation.name.clone()),
             };
-            for (key, value, place) in self.differences(passage.modelled(), 0) {
+            for (key, value, place) in self.differences(passage.modelled(), Some(0)) {
                 recorder.push(key, value, place);
             }
             passages.push(passage);
@@ -53,11 +57,43 @@ impl Calls<'_> {
             self.describe(position, &passages, found);
         }
         self.list_undecided(&passages, &mut found.coverage);
+        self.note_unlocated(&passages, found);
+
+        let mut stated =
+            self.known.iter().zip(&passages).filter(|(known, _)| known.wire.path.is_some());
+        if stated.any(|(_, passage)| !passage.positions().eq([0])) {
+            found.coverage.divided.insert(self.name.to_owned());
+        }
+    }
+
+    /// Names the paths that no location passes on. If these are all, the files or the paths are not
+    /// those of the running system, and a review can judge no location.
+    fn note_unlocated(&self, passages: &[Passage], found: &mut SystemSettings) {
+        let operations = self.known.iter().zip(passages);
+        let unlocated = operations.filter(|(_, passage)| passage.modelled().is_none());
+        let paths = passage::paths(unlocated.map(|(operation, _)| &operation.wire));
+        let heading = format!(
+            "no location passes these paths to `{}`, so they have nginx's default timeouts and retries",
+            self.name
+        );
+        found.notes.extend(Note::listing(NoteKind::Assumed, &heading, &paths));
+
+        if !paths.is_empty() && passages.iter().all(|passage| passage.modelled().is_none()) {
+            found.coverage.undecided.push(UndecidedRule {
+                place: self.service.routes[0].0.location.place(),
+                service: self.known[0].service.clone(),
+                keys: self.values(None).into_iter().map(|(key, ..)| key).collect(),
+            });
+        }
     }
 
     /// The values of one location that another does not have.
-    fn differences(&self, position: usize, other: usize) -> impl Iterator<Item = Stated> {
-        let [own, other] = [position, other].map(|at| values(&self.service.routes[at]));
+    fn differences(
+        &self,
+        position: Option<usize>,
+        other: Option<usize>,
+    ) -> impl Iterator<Item = Stated> {
+        let [own, other] = [position, other].map(|at| self.values(at));
         own.into_iter().zip(other).filter(|(own, other)| own.1 != other.1).map(|(own, _)| own)
     }
 
@@ -67,7 +103,9 @@ impl Calls<'_> {
         let (route, policy) = &service.routes[position];
         let is_like = |other: usize| service.routes[other].1 == *policy;
         let paths: Vec<&str> = (known.iter().zip(passages))
-            .filter(|(_, passage)| passage.taken.contains(&position) && is_like(passage.modelled()))
+            .filter(|(_, passage)| {
+                passage.taken.contains(&position) && passage.modelled().is_some_and(is_like)
+            })
             .filter_map(|(operation, _)| operation.wire.path.as_deref())
             .collect();
 
@@ -131,41 +169,41 @@ impl Calls<'_> {
         let mut keys: SortedMap<usize, SortedSet<&'static str>> = SortedMap::new();
         let operations = self.known.iter().zip(passages);
         for (_, passage) in operations.filter(|(operation, _)| operation.wire.path.is_some()) {
-            for &position in passage.taken.iter().chain(&passage.undecided) {
-                for (key, ..) in self.differences(position, passage.modelled()) {
+            for position in passage.positions() {
+                for (key, ..) in self.differences(Some(position), passage.modelled()) {
                     keys.entry(position).or_default().insert(key);
                 }
             }
         }
         for (position, keys) in keys {
-            let (route, _) = self.service.routes[position];
-            // A named location gets only what others pass on, and WebSockets are no operations.
-            if !route.upgrades && !route.location.word(1).starts_with('@') {
-                coverage.undecided.push(UndecidedRule {
-                    place: route.location.place(),
-                    service: self.known[0].service.clone(),
-                    keys: keys.into_iter().collect(),
-                });
-            }
+            coverage.undecided.push(UndecidedRule {
+                place: self.service.routes[position].0.location.place(),
+                service: self.known[0].service.clone(),
+                keys: keys.into_iter().collect(),
+            });
         }
+    }
+
+    /// The values of a location, or else the defaults, always for the same keys.
+    fn values(&self, position: Option<usize>) -> Vec<Stated> {
+        let route = position.map(|at| self.service.routes[at]);
+        let policy = route.map_or_else(Policy::default, |(_, policy)| policy);
+        let stated = route.map(|(route, _)| route.settings).unwrap_or_default();
+        let [read, connect, list, tries] = stated.map(|stated| stated.map(Directive::place));
+
+        let mut values = vec![
+            ("timeout", Value::Duration(policy.read_timeout), read),
+            ("connect_timeout", Value::Duration(policy.connect_timeout), connect),
+            ("retry.attempts", Value::Integer(attempts(policy.tries)), tries),
+        ];
+        for ((key, _), on) in CONDITIONS.into_iter().zip(policy.conditions) {
+            values.push((key, Value::Switch(on), list.clone()));
+        }
+        values.push(("retry.non_idempotent", Value::Switch(policy.non_idempotent), list));
+        values
     }
 }
 
 fn local_settings<'a>(route: &Route<'a>) -> impl Iterator<Item = &'a Directive<'a>> {
     route.location.children().iter().filter(|directive| is_setting(directive))
-}
-
-/// The values of a location, always for the same keys.
-fn values((route, policy): &(&Route<'_>, Policy)) -> Vec<Stated> {
-    let [read, connect, list, tries] = route.settings.map(|stated| stated.map(Directive::place));
-    let mut values = vec![
-        ("timeout", Value::Duration(policy.read_timeout), read),
-        ("connect_timeout", Value::Duration(policy.connect_timeout), connect),
-        ("retry.attempts", Value::Integer(attempts(policy.tries)), tries),
-    ];
-    for ((key, _), on) in CONDITIONS.into_iter().zip(policy.conditions) {
-        values.push((key, Value::Switch(on), list.clone()));
-    }
-    values.push(("retry.non_idempotent", Value::Switch(policy.non_idempotent), list));
-    values
 }

@@ -3,14 +3,18 @@
 //! A value that all operations of a location need is written into it. Otherwise each path that
 //! needs it gets a location within that one, which inherits its headers, limits and access rules.
 //! Paths that no trace shows then keep their settings.
+//!
+//! **Contract.** A change is written only into all locations that its calls may take, and only if
+//! every file that can apply to them was read. Otherwise it is rejected with what is missing.
 
 use hms_machine::protocol::Wire;
 use hms_machine::sort::SharedSort;
-use hms_machine::sorted::SortedMap;
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_settings::Part::NginxLocation;
 
 use super::export::add_after;
-use super::locations::{Passage, Pattern};
+use super::locations::Pattern;
+use super::passage::{self, Passage};
 use super::routes::{MODELLED, Route, Routes};
 use super::services::{self, CONDITIONS, Policy, Service};
 use super::syntax::Directive;
@@ -77,15 +81,45 @@ impl Locations<'_> {
         let targets = &mut targets[first..];
         let mut calls = targets.iter().flat_map(|target| &target.calls);
         let only_posts = self.service.is_grpc() || calls.all(|call| call.wire.has_unsafe_method());
+        let to = targets[0].calls[0].to.clone();
+        let calls = self.request.calls.iter().filter(|call| call.to == to);
+        let traced = passage::paths(calls.map(|call| &call.wire));
         let positions: Vec<Vec<usize>> =
-            targets.iter_mut().map(|target| self.locate(target, only_posts)).collect();
-        let has_changes = targets.iter().any(|target| KEYS.iter().any(|key| target.wants(key)));
-        let tested: Vec<usize> =
-            positions.iter().flatten().map(|at| self.service.routes[*at].0.block).collect();
+            targets.iter_mut().map(|target| self.locate(target, &traced, only_posts)).collect();
 
-        for (position, (route, policy)) in self.service.routes.iter().enumerate() {
-            let mut needs: Vec<Need> = (targets.iter_mut().zip(&positions))
-                .filter(|(_, positions)| positions.contains(&position))
+        // A change goes into all locations of its calls or into none, and giving it up can affect
+        // the others. So the edits are tried until none is rejected.
+        let count = |targets: &[Target<String>]| -> usize {
+            targets.iter().map(|target| target.wanted.len()).sum()
+        };
+        loop {
+            let before = count(targets);
+            let mut tried = Export::default();
+            Locations { edits: &mut Edits::default(), export: &mut tried, ..*self }
+                .write_located(targets, &positions);
+            for rejected in tried.unsupported {
+                self.export.reject(&rejected.setting, rejected.reason);
+            }
+            if count(targets) == before {
+                return self.write_located(targets, &positions);
+            }
+        }
+    }
+
+    /// Writes the changes of each target into the locations at its `positions`.
+    fn write_located(&mut self, targets: &mut [Target<String>], positions: &[Vec<usize>]) {
+        let routes = &self.service.routes;
+        let has_changes = targets.iter().any(|target| KEYS.iter().any(|key| target.wants(key)));
+        let tested: Vec<usize> = positions.iter().flatten().map(|at| routes[*at].0.block).collect();
+
+        for (route, policy) in routes {
+            // A file that is included twice is edited once.
+            if self.copies(route).next().is_some_and(|first| first.block != route.block) {
+                continue;
+            }
+            let is_here = |at: &usize| std::ptr::eq(routes[*at].0.location, route.location);
+            let mut needs: Vec<Need> = (targets.iter_mut().zip(positions))
+                .filter(|(_, positions)| positions.iter().any(is_here))
                 .map(|(target, _)| self.take_need(target, route, policy))
                 .collect();
             if needs.is_empty() && has_changes {
@@ -104,44 +138,100 @@ impl Locations<'_> {
         }
     }
 
-    /// The location that the model gives a target, and those like it that its calls may take too.
-    /// Rejects the changes that cannot be written there.
-    fn locate(&mut self, target: &mut Target<String>, only_posts: bool) -> Vec<usize> {
+    /// The location of a route in each place where its file is included.
+    fn copies(&self, route: &Route<'_>) -> impl Iterator<Item = &Route<'_>> {
+        self.all.routes.iter().filter(|other| std::ptr::eq(other.location, route.location))
+    }
+
+    /// The locations that the calls of a target may take. Rejects the changes that cannot be written
+    /// into all of them.
+    fn locate(
+        &mut self,
+        target: &mut Target<String>,
+        traced: &SortedSet<&str>,
+        only_posts: bool,
+    ) -> Vec<usize> {
         let routes = &self.service.routes;
-        let path = target.calls[0].wire.path.as_deref().filter(|_| target.is_operation());
-        let passage = Passage::of(self.all, self.service, path);
-        let Some((route, policy)) = routes.get(passage.modelled()) else {
-            let reason = "no location of the files passes requests to this upstream";
-            KEYS.iter().for_each(|key| target.reject(key, reason, self.export));
-            return Vec::new();
+        let paths: SortedSet<Option<&str>> =
+            target.calls.iter().map(|call| call.wire.path.as_deref()).collect();
+        let mut positions = Vec::new();
+        let mut result = Ok(());
+        for path in paths {
+            let mut own: Vec<usize> =
+                Passage::of(self.all, self.service, path, traced).positions().collect();
+            // Calls without a path stand for the requests of the first location, and of its likes.
+            own.retain(|at| path.is_some() || is_alike(&routes[*at], &routes[0]));
+            positions.extend(&own);
+            result = result.and_then(|()| self.check_path(path, &own, positions.first()));
+        }
+
+        match positions.first().map(|at| &routes[*at].1) {
+            Some(policy) => {
+                self.check_methods(target, policy, only_posts);
+                result = result.and_then(|()| self.check_baseline(target, policy));
+            }
+            // Whatever the files say after the edits, it does not apply to these calls.
+            None if target.is_operation() => target.has_side_effect = |_| false,
+            None => {}
+        }
+        if let Err(reason) = result {
+            KEYS.iter().for_each(|key| target.reject(key, &reason, self.export));
+        }
+        positions
+    }
+
+    /// Fails with cause and fix unless the locations at `positions` are known to be all that a path
+    /// takes, and treat it as the `modelled` one does.
+    fn check_path(
+        &self,
+        path: Option<&str>,
+        positions: &[usize],
+        modelled: Option<&usize>,
+    ) -> Result<(), String> {
+        let routes = &self.service.routes;
+        let shown = path.map_or("requests".to_owned(), |path| format!("`{}`", path.escape_debug()));
+        let Some(modelled) = modelled.filter(|_| !positions.is_empty()).map(|at| &routes[*at])
+        else {
+            if let Some(path) = path {
+                let by_server: SortedMap<usize, &Route<'_>> =
+                    routes.iter().map(|(route, _)| (self.all.server_of(route), *route)).collect();
+                by_server.values().try_for_each(|route| self.all.check_way(route, path))?;
+            }
+            return Err(format!(
+                "no location of the files passes {shown} to this upstream: give the file that has \
+                 one, or correct the operation's `path` in the scenario"
+            ));
         };
 
+        for (route, _) in positions.iter().map(|at| &routes[*at]) {
+            path.map_or(Ok(()), |path| self.all.check_way(route, path))?;
+            self.copies(route).try_for_each(|copy| self.all.check_is_read(copy))?;
+
+            let mut copies =
+                routes.iter().filter(|(copy, _)| std::ptr::eq(copy.location, route.location));
+            if let Some((other, _)) = copies.find(|copy| !is_alike(copy, modelled)) {
+                return Err(format!(
+                    "HMS cannot tell whether the location at {} or that at {} takes {shown}, and \
+                     their timeouts, retries or `Upgrade` headers differ: make them equal, state the \
+                     operation's `path` more exactly in the scenario, or edit them by hand",
+                    modelled.0.location.place(),
+                    other.location.place()
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if the model has not given a target the values of its location.
+    fn check_baseline(&self, target: &Target<String>, policy: &Policy) -> Result<(), String> {
         let has_own_baseline = self.request.baseline.iter().any(|setting| {
             matches!(setting.scope, Scope::Calls { operation: Some(_), .. })
                 && setting.scope.covers(&target.part.in_scenario)
         });
-        if *policy != routes[0].1 && !has_own_baseline {
-            let reason =
-                "its location has settings of its own, which the model lacks: import again";
-            KEYS.iter().for_each(|key| target.reject(key, reason, self.export));
+        if *policy == self.service.routes[0].1 || has_own_baseline {
+            return Ok(());
         }
-        self.check_methods(target, policy, only_posts);
-
-        let modelled = passage.modelled();
-        let mut positions = [vec![modelled], passage.taken, passage.undecided].concat();
-        positions.retain(|at| routes[*at].1 == *policy && routes[*at].0.upgrades == route.upgrades);
-        let mut reached = vec![modelled];
-        for call in &target.calls {
-            let passage = Passage::of(self.all, self.service, call.wire.path.as_deref());
-            reached.extend(passage.taken.into_iter().chain(passage.undecided));
-        }
-        positions.retain(|at| reached.contains(at));
-        if let Err(reason) =
-            positions.iter().try_for_each(|at| self.all.check_is_read(&routes[*at].0))
-        {
-            KEYS.iter().for_each(|key| target.reject(key, &reason, self.export));
-        }
-        positions
+        Err("its location has settings of its own, which the model lacks: import again".to_owned())
     }
 
     /// Whether the user has `non_idempotent`. No export adds it, since it repeats writes.
@@ -248,7 +338,7 @@ impl Locations<'_> {
         self.all.routes.iter().find(|inner| {
             !tested.contains(&inner.block)
                 && inner.module == outer.module
-                && self.all.ancestry(inner).any(|block| block == outer.block)
+                && self.all.ancestry(inner.block).any(|block| block == outer.block)
                 && origin(inner) == origin(outer)
         })
     }
@@ -338,15 +428,23 @@ impl Locations<'_> {
                 && !other.wire().is_distinct_from(&wire)
                 && (0..MODELLED.len()).any(|at| other.depends_on(at) && differs(at))
         };
-        let outer = Pattern::of(route.location);
+        let outer = self.all.pattern(route);
         if all.iter().any(is_endangered) || matches!(outer, Pattern::Exact(_)) {
             return Err(
                 "another operation has the same path, and a location takes all methods".into()
             );
         }
-        self.all.check_inheritance(route)?;
-        if self.all.leads_to(route, path) != Some(true) || self.all.has_rival(route, path) {
-            return Err("another location may take some of its requests".into());
+        for copy in self.copies(route) {
+            self.all.check_inheritance(copy)?;
+            if outer.matches(path) == Some(false) || self.all.is_redirected_to(copy, path) {
+                return Err("its requests get there under another path".into());
+            }
+            if let Some(rival) = self.all.rival(copy, path) {
+                return Err(format!(
+                    "another location, at {}, may take some of its requests",
+                    rival.place()
+                ));
+            }
         }
 
         // With `= /books/`, nginx would redirect `/books`. An expression can only hold expressions.
@@ -355,7 +453,7 @@ impl Locations<'_> {
         if is_exact {
             return Ok(format!("= {path}"));
         }
-        match self.all.reader_of_captures(route) {
+        match self.copies(route).find_map(|copy| self.all.reader_of_captures(copy)) {
             Some(reader) => Err(format!(
                 "a new expression would empty the capture that {} reads: give that a name",
                 reader.place()
@@ -382,6 +480,11 @@ impl Locations<'_> {
             self.edits.add_line_below(source, before.len() - 1, &line);
         }
     }
+}
+
+/// Whether two locations treat a call in the same way.
+fn is_alike(one: &(&Route<'_>, Policy), other: &(&Route<'_>, Policy)) -> bool {
+    one.1 == other.1 && one.0.upgrades == other.0.upgrades
 }
 
 fn name_of(route: &Route<'_>, directive: usize) -> String {

@@ -180,6 +180,72 @@ fn no_location_is_added_that_would_lose_a_capture_or_an_unknown_directive() {
     }
 }
 
+#[test]
+fn a_patch_goes_where_a_request_is_handed_on_and_not_to_the_websockets() {
+    let cable = "location /c { proxy_set_header Upgrade $http_upgrade; PASS }";
+    for (in_root, app) in [
+        ("try_files $uri @app;", "location @app { PASS }"),
+        ("error_page 418 = @app; return 418;", "location @app { PASS }"),
+        ("try_files $uri /index.php$is_args$args;", r"location ~ \.php$ { fastcgi_pass api; }"),
+    ] {
+        let files = site(in_root, &format!("{cable}\n{app}"));
+        let export = export_retries_of_reads(&files, &[request("GET /posts/{id}")]);
+        let lines = export.files[0].after.lines().filter(|line| line.contains("http_500"));
+        assert!(lines.map(|line| line.starts_with(&app[..12])).eq([true]));
+        assert_eq!(export.unsupported, []);
+    }
+}
+
+#[test]
+fn a_change_goes_into_all_locations_that_a_path_may_take_or_into_none() {
+    for (locations, patched) in [
+        ("location /api/2/ { PASS }", 2),
+        ("location /api/2/ { PASS proxy_read_timeout 5s; }", 0),
+        (r"location ~ ^/(a)\1 { PASS proxy_read_timeout 5s; }", 0),
+        ("location /v1/ { rewrite ^/v1(.*) $1 break; PASS proxy_read_timeout 5s; }", 0),
+        ("location /v1/ { rewrite ^/v1(.*) /old$1 break; PASS proxy_read_timeout 5s; }", 1),
+        ("location /api/2/ { include other.conf; }", 0),
+        ("location /api/2/ { proxy_pass http://$pool; }", 0),
+        ("location /api/2/ { PASS include retries.conf; }", 0),
+    ] {
+        let [site] = site(PASS, locations);
+        let files = [site, source("retries.conf", "proxy_next_upstream error timeout;")];
+        let export = export_retries_of_reads(&files, &[request("GET /api/{id}/search")]);
+        let count: usize =
+            export.files.iter().map(|file| file.after.matches("http_500").count()).sum();
+        assert_eq!(count, patched, "{locations}");
+        assert_eq!(export.applied.is_empty(), patched == 0, "{locations}");
+        assert_eq!(export.unsupported.is_empty(), patched > 0, "{locations}");
+    }
+}
+
+#[test]
+fn a_location_never_stands_in_for_a_path_that_it_does_not_take() {
+    let calls = ["GET /a/b", "GET /internal"].map(request);
+    let files = site("return 404;", "location /a/ { PASS proxy_read_timeout 5s; }");
+    let found = import_for(&files, &calls);
+    assert_values(&found.settings, &calls[1].scope(), &[("timeout", millis(60_000))]);
+
+    let wanted = changes(&crate::settings::Scope::calls_to("api"), &[("retry.errors", ON)]);
+    let export = export(System::Nginx, &files, &calls, &wanted);
+    assert_eq!(switches(&export.applied, &calls, "retry.errors"), [true, false]);
+    assert!(export.unsupported[0].reason.contains("passes `/internal`"), "{export:?}");
+}
+
+#[test]
+fn a_location_that_two_servers_include_is_edited_once_and_only_as_both_allow() {
+    let servers = "server { include app.conf; }\nserver { include app.conf; RULE }";
+    let calls = ["GET /files/{name}", "PUT /name"].map(request);
+    for (rule, count) in [("", 1), (r"location ~ /\. { deny all; }", 0)] {
+        let [site] = site("return 404;", "");
+        let text = site.text + &servers.replace("RULE", rule);
+        let files =
+            [source("nginx.conf", &text), source("app.conf", &format!("location / {{ {PASS} }}"))];
+        let after = patched(&files, &export_retries_of_reads(&files, &calls));
+        assert_eq!(after[1].text.matches("http_500").count(), count);
+    }
+}
+
 #[cfg(unix)]
 mod real {
     use std::fs;

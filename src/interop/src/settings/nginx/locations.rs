@@ -1,15 +1,22 @@
-//! Finds the locations through which the requests of an operation reach their upstream.
+//! nginx's choice of a location, and the directives that hand a request on to another.
 //!
-//! Source: `ngx_http_core_find_location` and the documentation of `location` and `proxy_pass`.
+//! A path is a template, and not every expression is understood. So the result is every location
+//! that may get one of its requests: no other does.
+//!
+//! Source: `ngx_http_core_find_location`, and the documentation of `try_files` and `error_page`.
 
-use super::includes;
-use super::routes::{Route, Routes, is_setting};
-use super::services::{Service, has_word};
+use hms_machine::sort::SharedSort;
+use hms_machine::sorted::SortedSet;
+
+use super::expression::Expression;
+use super::routes::{Block, Route, Routes, is_pass};
+use super::services::has_word;
 use super::syntax::Directive;
-use crate::settings::paths::{compare, is_found, typical};
+use crate::route::ANY_PATH;
+use crate::settings::paths::compare;
 
 /// The paths that a location takes.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(super) enum Pattern<'a> {
     Exact(&'a str),
     Prefix {
@@ -18,10 +25,11 @@ pub(super) enum Pattern<'a> {
     },
     Expression {
         text: &'a str,
-        ignores_case: bool,
+        /// `None` if it is not understood.
+        parsed: Option<Expression>,
     },
-    /// Only other directives lead to it.
-    Named,
+    /// Only other directives lead to it, by this name with its `@`.
+    Named(&'a str),
 }
 
 impl<'a> Pattern<'a> {
@@ -33,199 +41,256 @@ impl<'a> Pattern<'a> {
         let text = if first == modifier { location.word(2) } else { &first[modifier.len()..] };
         match modifier {
             "=" => Pattern::Exact(text),
-            "~" | "~*" => Pattern::Expression { text, ignores_case: modifier == "~*" },
-            "@" => Pattern::Named,
+            "~" | "~*" => {
+                Pattern::Expression { text, parsed: Expression::parse(text, modifier == "~*") }
+            }
+            "@" => Pattern::Named(first),
             _ => Pattern::Prefix { text, skips_expressions: modifier == "^~" },
         }
     }
 
-    pub(super) fn is_expression(self) -> bool {
+    pub(super) fn is_expression(&self) -> bool {
         matches!(self, Pattern::Expression { .. })
     }
 
-    /// Whether it matches the paths of a template; `None` if that is undecided.
-    pub(super) fn matches(self, path: &str) -> Option<bool> {
+    pub(super) fn is_named(&self) -> bool {
+        matches!(self, Pattern::Named(_))
+    }
+
+    /// Whether it matches every path of a template, or none.
+    pub(super) fn matches(&self, path: &str) -> Option<bool> {
         match self {
             Pattern::Exact(text) => compare(path, "str", text),
             Pattern::Prefix { text, .. } => compare(path, "beg", text),
-            Pattern::Expression { text, ignores_case: false } => is_found(text, path),
-            Pattern::Expression { text, ignores_case: true } => {
-                is_found(&text.to_lowercase(), &path.to_lowercase())
-            }
-            Pattern::Named => None,
+            Pattern::Expression { parsed, .. } => parsed.as_ref()?.is_found(path),
+            Pattern::Named(_) => Some(false),
         }
     }
 }
 
-/// The locations of an operation, by their positions among the routes of its service.
+/// The blocks that the requests of a path may pass in one server.
 #[derive(Debug, Default)]
-pub(super) struct Passage {
-    /// Those that take its requests: one in each server that leads to the upstream.
-    pub(super) taken: Vec<usize>,
-    /// Those that may take them.
-    pub(super) undecided: Vec<usize>,
+pub(super) struct Journey {
+    /// Those that nginx may choose for the path.
+    pub(super) chosen: Vec<usize>,
+    /// The named locations to which they hand it on.
+    pub(super) named: SortedSet<usize>,
+    /// The locations that get it under another path.
+    pub(super) redirected: SortedSet<usize>,
+    /// All of these, and those in which nginx searches on the way.
+    pub(super) visited: SortedSet<usize>,
+    /// Whether it is known which block is chosen, and where that hands requests on.
+    pub(super) is_certain: bool,
 }
 
-impl Passage {
-    pub(super) fn of(all: &Routes<'_>, service: &Service<'_>, template: Option<&str>) -> Passage {
-        let path = template.map(typical);
-        let mut passage = Passage::default();
-        for (position, (route, _)) in service.routes.iter().enumerate() {
-            match path.as_deref().and_then(|path| all.leads_to(route, path)) {
-                Some(true) => passage.taken.push(position),
-                Some(false) => {}
-                None => passage.undecided.push(position),
-            }
-        }
-        passage
-    }
-
-    /// The one whose settings the operation has in the model.
-    pub(super) fn modelled(&self) -> usize {
-        self.taken.first().copied().unwrap_or(0)
-    }
-}
-
-impl Route<'_> {
-    /// What its `proxy_pass` has in place of the matched part of a path, if anything.
-    pub(super) fn replacement(&self) -> Option<&str> {
-        let (_, address) = self.pass.word(1).split_once("://")?;
-        let address = address.trim_end_matches("$request_uri");
-        // A variable at the start or after a colon stands for the host or the port.
-        let is_path = |at: &usize| *at > 0 && !address[..*at].ends_with(':');
-        let start = address.match_indices(['/', '$']).map(|(at, _)| at).find(is_path)?;
-        Some(&address[start..])
-    }
+/// The blocks that a search within a block may find.
+#[derive(Default)]
+struct Choice {
+    /// Those that end the search.
+    last: Vec<usize>,
+    /// Those that lose to an expression further out.
+    so_far: Vec<usize>,
 }
 
 impl<'a> Routes<'a> {
-    /// Whether requests that pass a location arrive with this path.
-    pub(super) fn leads_to(&self, route: &Route<'_>, path: &str) -> Option<bool> {
-        let rewrites = self.blocks[route.block].directives.iter().any(|directive| {
-            directive.word(0) == "rewrite"
-                && !has_word(directive, "permanent")
-                && !has_word(directive, "redirect")
-        });
-        let pattern = Pattern::of(route.location);
-        let requested = match (route.replacement(), pattern) {
-            _ if rewrites => return None,
-            (None, _) => path.to_owned(),
-            (Some(new), Pattern::Exact(text) | Pattern::Prefix { text, .. })
-                if !new.contains('$') =>
-            {
-                let Some(rest) = path.strip_prefix(new) else { return Some(false) };
-                format!("{text}{rest}")
-            }
-            (Some(_), _) => return None,
-        };
-        Some(pattern.matches(&requested)? && self.select(route, &requested, None) == route.block)
+    pub(super) fn pattern(&self, route: &Route<'_>) -> &Pattern<'a> {
+        self.blocks[route.block].pattern.as_ref().expect("a route is a location")
     }
 
-    /// A location, and the blocks around it.
-    pub(super) fn ancestry(&self, route: &Route<'_>) -> impl Iterator<Item = usize> {
-        std::iter::successors(Some(route.block), |block| self.blocks[*block].parent)
+    /// The locations that stand directly in a block.
+    pub(super) fn locations(&self, block: usize) -> impl Iterator<Item = (usize, &Pattern<'a>)> {
+        let inner = self.blocks[block].locations.iter();
+        inner.filter_map(|inner| Some((*inner, self.blocks[*inner].pattern.as_ref()?)))
+    }
+
+    /// A block, and those around it.
+    pub(super) fn ancestry(&self, block: usize) -> impl Iterator<Item = usize> {
+        std::iter::successors(Some(block), |block| self.blocks[*block].parent)
     }
 
     /// The server of a location, or else its file.
     pub(super) fn server_of(&self, route: &Route<'_>) -> usize {
-        let mut around = self.ancestry(route);
-        around.find(|block| self.blocks[*block].kind != "location").unwrap_or(route.block)
+        let mut around = self.ancestry(route.block);
+        around.find(|block| self.blocks[*block].pattern.is_none()).unwrap_or(route.block)
     }
 
-    /// Fails with cause and fix unless every file that can apply to a location was read.
-    pub(super) fn check_is_read(&self, route: &Route<'_>) -> Result<(), String> {
-        if let Some(include) = self.ancestry(route).find_map(|block| self.blocks[block].unread) {
-            return Err(includes::missing(include));
-        }
-        if self.blocks[self.server_of(route)].kind != "server" {
-            return Err(format!(
-                "the `server` around the location at {} was not read: give the file that includes \
-                 this one",
-                route.location.place()
-            ));
-        }
-        Ok(())
-    }
+    /// Follows the requests of a path through a server.
+    pub(super) fn journey(&self, server: usize, path: &str) -> Journey {
+        let mut journey = Journey::default();
+        journey.chosen = self.select(server, path, None, &mut journey.visited);
+        journey.is_certain = journey.chosen.len() == 1;
 
-    /// The block that handles a path in the server of `route`, if the location `without` is gone.
-    fn select(&self, route: &Route<'_>, path: &str, without: Option<usize>) -> usize {
-        self.select_in(self.server_of(route), path, without).0
-    }
-
-    /// Likewise within a block, and whether that ends the search.
-    fn select_in(&self, block: usize, path: &str, without: Option<usize>) -> (usize, bool) {
-        let mut longest = None;
-        let mut first_expression = None;
-        for &(inner, pattern) in &self.blocks[block].locations {
-            match pattern {
-                _ if Some(inner) == without || pattern.matches(path) != Some(true) => {}
-                Pattern::Exact(_) => return (inner, true),
-                Pattern::Prefix { text, skips_expressions } => {
-                    longest = longest.max(Some((text.len(), inner, skips_expressions)));
+        // Each block comes with whether the request still has its path there.
+        let mut pending: Vec<(usize, bool)> =
+            journey.chosen.iter().chain([&server]).map(|block| (*block, true)).collect();
+        let mut seen = SortedSet::new();
+        while let Some((block, has_path)) = pending.pop() {
+            for target in self.targets(block, if has_path { path } else { ANY_PATH }) {
+                if !seen.insert((target, has_path)) {
+                    continue;
                 }
-                Pattern::Expression { .. } => first_expression = first_expression.or(Some(inner)),
-                Pattern::Named => {}
+                let is_variable = target.starts_with('$') || target.starts_with("@$");
+                journey.is_certain &= !is_variable;
+                for (inner, pattern) in self.locations(server) {
+                    let Pattern::Named(name) = pattern else { continue };
+                    let is_meant = match target.split_once('$') {
+                        Some((start, _)) => name.starts_with(start),
+                        None => *name == target,
+                    };
+                    if is_meant {
+                        let list =
+                            if has_path { &mut journey.named } else { &mut journey.redirected };
+                        list.insert(inner);
+                        journey.visited.insert(inner);
+                        pending.push((inner, has_path));
+                    }
+                }
+                if target.starts_with(['/', '$']) {
+                    let next =
+                        self.select(server, &template_of(target), None, &mut journey.visited);
+                    pending.extend(next.iter().map(|inner| (*inner, false)));
+                    journey.redirected.extend(next);
+                }
             }
         }
-
-        let mut selected = block;
-        if let Some((_, inner, skips_expressions)) = longest {
-            let (nested, is_final) = self.select_in(inner, path, without);
-            if is_final || skips_expressions {
-                return (nested, is_final);
-            }
-            selected = nested;
-        }
-        match first_expression {
-            Some(inner) => (self.select_in(inner, path, without).0, true),
-            None => (selected, false),
-        }
+        journey
     }
 
-    /// Whether a location for this template within `route` could take requests from another, which
-    /// may deny them or serve files.
-    pub(super) fn has_rival(&self, route: &Route<'_>, template: &str) -> bool {
-        self.ancestry(route).any(|around| {
-            self.blocks[around].locations.iter().any(|&(block, pattern)| {
-                let would_lose = match pattern {
-                    Pattern::Expression { .. } => block != route.block,
-                    Pattern::Prefix { .. } => around == route.block,
-                    Pattern::Exact(_) | Pattern::Named => false,
-                };
-                would_lose && pattern.matches(template) != Some(false)
-            })
+    /// The paths and the names to which a block may hand on a request that has not failed.
+    fn targets(&self, block: usize, path: &str) -> Vec<&'a str> {
+        let own = &self.blocks[block];
+        let is_location = own.pattern.is_some();
+        let may_leave = |rewrite: &&Directive<'_>| {
+            let expression = Expression::parse(rewrite.word(1), false);
+            !(is_location && has_word(rewrite, "break"))
+                && expression.and_then(|expression| expression.is_found(path)) != Some(false)
+        };
+        let rewrites = own.rewrites().filter(may_leave).map(|rewrite| rewrite.word(2));
+
+        // A block inherits the error pages of the nearest one that has any. They route requests if
+        // they replace the status of a missing file or of a `return`.
+        let returns = own.with_conditional().any(|directive| directive.word(0) == "return");
+        let has_status = returns || (is_location && !own.has_pass());
+        let mut around = self.ancestry(block).map(|outer| &self.blocks[outer]);
+        let with_pages =
+            around.find(|outer| has_status && outer.named("error_page").next().is_some());
+        let pages = with_pages.into_iter().flat_map(|outer| outer.named("error_page"));
+        let routing = pages.filter(|page| page.words.iter().any(|word| word.text.starts_with('=')));
+
+        let last_words =
+            routing.chain(own.named("try_files")).map(|own| own.word(own.words.len() - 1));
+        rewrites.chain(last_words).collect()
+    }
+
+    /// The blocks that may handle a path in a server, if the location `without` is gone. `visited`
+    /// gets those in which nginx may search.
+    pub(super) fn select(
+        &self,
+        server: usize,
+        path: &str,
+        without: Option<usize>,
+        visited: &mut SortedSet<usize>,
+    ) -> Vec<usize> {
+        let choice = self.select_in(server, path, without, visited);
+        [choice.last, choice.so_far].concat()
+    }
+
+    fn select_in(
+        &self,
+        block: usize,
+        path: &str,
+        without: Option<usize>,
+        visited: &mut SortedSet<usize>,
+    ) -> Choice {
+        visited.insert(block);
+        let mut choice = Choice::default();
+        let mut prefixes = Vec::new();
+        let mut expressions = Vec::new();
+        for (inner, pattern) in self.locations(block).filter(|(inner, _)| Some(*inner) != without) {
+            let is_match = pattern.matches(path);
+            let is_sure = is_match == Some(true);
+            match pattern {
+                _ if is_match == Some(false) => {}
+                Pattern::Exact(_) => {
+                    visited.insert(inner);
+                    choice.last.push(inner);
+                    if is_sure {
+                        return choice;
+                    }
+                }
+                Pattern::Prefix { text, skips_expressions } => {
+                    prefixes.push((text.len(), inner, *skips_expressions, is_sure));
+                }
+                Pattern::Expression { .. } => expressions.push((inner, is_sure)),
+                Pattern::Named(_) => {}
+            }
+        }
+
+        // The longest prefix is searched first.
+        prefixes.shared_sort_by_key(|(length, ..)| std::cmp::Reverse(*length));
+        let mut open = Vec::new();
+        let mut has_prefix = false;
+        for (_, inner, skips_expressions, is_sure) in prefixes {
+            let nested = self.select_in(inner, path, without, visited);
+            choice.last.extend(nested.last);
+            if skips_expressions { &mut choice.so_far } else { &mut open }.extend(nested.so_far);
+            if is_sure {
+                has_prefix = true;
+                break;
+            }
+        }
+        open.extend((!has_prefix).then_some(block));
+
+        // The first expression that matches wins over it.
+        for (inner, is_sure) in expressions {
+            if open.is_empty() {
+                break;
+            }
+            let nested = self.select_in(inner, path, without, visited);
+            choice.last.extend([nested.last, nested.so_far].concat());
+            if is_sure {
+                open.clear();
+            }
+        }
+        choice.so_far.extend(open);
+        choice
+    }
+}
+
+impl<'a> Block<'a> {
+    pub(super) fn named(&self, name: &str) -> impl Iterator<Item = &'a Directive<'a>> {
+        self.directives.iter().copied().filter(move |directive| directive.word(0) == name)
+    }
+
+    pub(super) fn has_pass(&self) -> bool {
+        self.directives.iter().any(|directive| is_pass(directive))
+    }
+
+    /// Its directives, and those under its conditions.
+    pub(super) fn with_conditional(&self) -> impl Iterator<Item = &'a Directive<'a>> {
+        let conditions = self.named("if").chain(self.named("limit_except"));
+        self.directives.iter().copied().chain(conditions.flat_map(Directive::children))
+    }
+
+    /// The rewrites that change a path, and send no redirect.
+    pub(super) fn rewrites(&self) -> impl Iterator<Item = &'a Directive<'a>> {
+        self.with_conditional().filter(|directive| {
+            directive.word(0) == "rewrite"
+                && !has_word(directive, "permanent")
+                && !has_word(directive, "redirect")
+                && !["http://", "https://", "$scheme"]
+                    .iter()
+                    .any(|url| directive.word(2).starts_with(url))
         })
     }
+}
 
-    /// The directives of a location that only repeat how a path would be handled without it; `None`
-    /// if the location sends that path elsewhere, or drops a directive.
-    pub(super) fn repeated_directives(
-        &self,
-        service: &Service<'a>,
-        route: &Route<'a>,
-        template: &str,
-    ) -> Option<Vec<&'a Directive<'a>>> {
-        let otherwise = self.select(route, &typical(template), Some(route.block));
-        let (original, _) = service.routes.iter().find(|(other, _)| other.block == otherwise)?;
-        if !route.pass.is_like(original.pass) || route.replacement().is_some() {
-            return None;
-        }
-
-        let block = &self.blocks[route.block];
-        if block.parent == Some(otherwise) {
-            return {
-                let is_expression = Pattern::of(route.location).is_expression();
-                let loses_captures = is_expression && self.reader_of_captures(original).is_some();
-                (self.check_inheritance(original).is_ok() && !loses_captures)
-                    .then(|| vec![route.pass])
-            };
-        }
-        if block.parent != self.blocks[otherwise].parent {
-            return None;
-        }
-        (original.location.children().iter())
-            .filter(|needed| needed.word(0) != "location" && !is_setting(needed))
-            .map(|needed| route.location.children().iter().find(|own| own.is_like(needed)))
-            .collect()
+/// The template of the paths that a text with variables can give.
+pub(super) fn template_of(text: &str) -> String {
+    let path = text.split('?').next().and_then(|path| path.split("$is_args").next()).unwrap_or("");
+    match path.split_once('$') {
+        Some(("", _)) => ANY_PATH.to_owned(),
+        Some((start, _)) => format!("{start}*"),
+        None => path.to_owned(),
     }
 }

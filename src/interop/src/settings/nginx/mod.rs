@@ -3,7 +3,8 @@
 //!
 //! The defaults are those of nginx 1.22, as in the built-in stack `nginx`.
 //!
-//! An operation has the settings of the location that takes its path, or else of the shortest one.
+//! An operation has the settings of the location that takes its path, or the defaults if none does.
+//! Without a path, it has those of the location that takes most.
 //! All servers have the limits of the first.
 //! There is one worker process. Hashing balancers choose at random. Ignored: weights, backup
 //! servers, and included files that are not imported. Blocks and includes nest 32 deep at most.
@@ -11,11 +12,13 @@
 mod calls;
 mod export;
 mod export_locations;
+mod expression;
 mod includes;
 #[cfg(test)]
 mod location_tests;
 mod locations;
 mod nesting;
+mod passage;
 mod routes;
 mod services;
 mod shared_lines;

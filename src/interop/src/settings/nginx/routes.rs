@@ -82,16 +82,18 @@ pub(super) struct Upstream<'a> {
 /// A file, a server, a location or another block that passes directives on.
 #[derive(Debug)]
 pub(super) struct Block<'a> {
-    /// The name of its directive; empty for a file.
-    pub(super) kind: &'a str,
+    /// The directive that opens it; `None` for a file.
+    pub(super) owner: Option<&'a Directive<'a>>,
     /// Its directives, with those of included files.
     pub(super) directives: Vec<&'a Directive<'a>>,
     /// Its first `include` of a file that was not read, and that may apply to its locations.
     pub(super) unread: Option<&'a Directive<'a>>,
     /// The position of the block in which it stands, up to `http`.
     pub(super) parent: Option<usize>,
-    /// The locations that stand directly in it, with their positions.
-    pub(super) locations: Vec<(usize, Pattern<'a>)>,
+    /// For a location, the paths that it takes.
+    pub(super) pattern: Option<Pattern<'a>>,
+    /// The positions of the locations that stand directly in it.
+    pub(super) locations: Vec<usize>,
 }
 
 /// What the files say together.
@@ -204,10 +206,11 @@ impl<'a> Walker<'a, '_> {
         });
 
         self.result.blocks.push(Block {
-            kind,
+            owner,
             directives: directives.clone(),
             unread: unread.first().copied(),
             parent: parent.filter(|_| kind != "http"),
+            pattern: owner.filter(|_| kind == "location").map(Pattern::of),
             locations: Vec::new(),
         });
         let parent = Some(position);
@@ -218,7 +221,7 @@ impl<'a> Walker<'a, '_> {
             match (directive.word(0), split_module(directive), owner) {
                 ("location", ..) => {
                     let inner = self.result.blocks.len();
-                    self.result.blocks[position].locations.push((inner, Pattern::of(directive)));
+                    self.result.blocks[position].locations.push(inner);
                     self.walk(directive.children(), Some(directive), parent, inherited, depth + 1)?;
                 }
                 ("http" | "server" | "if" | "limit_except", ..) => {
@@ -321,6 +324,11 @@ fn is_remedy(directive: &Directive<'_>) -> bool {
             split_module(directive),
             Some((_, "cache" | "cache_use_stale" | "next_upstream_timeout"))
         )
+}
+
+/// Whether a directive is `proxy_pass` or the like.
+pub(super) fn is_pass(directive: &Directive<'_>) -> bool {
+    matches!(split_module(directive), Some((_, "pass")))
 }
 
 /// Whether a directive is one of [`MODELLED`].

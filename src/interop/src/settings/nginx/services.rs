@@ -12,8 +12,10 @@ use super::routes::{KEYWORDS, Route, Routes, Upstream};
 use super::syntax::{Directive, parse_time};
 use crate::error::BadInput;
 use crate::note::NoteKind;
+use crate::route::ANY_PATH;
 use crate::settings::SystemSettings;
 use crate::settings::directives::host_name;
+use crate::settings::paths::typical;
 use crate::settings::recorder::note;
 
 /// The parameters of a stack file, and the word of `proxy_next_upstream` that switches each on.
@@ -24,6 +26,7 @@ pub(in crate::settings) const CONDITIONS: [(&str, &str); 5] = [
     ("retry.errors", "http_500"),
     ("retry.unavailable", "http_503"),
 ];
+const DEFAULT_CONDITIONS: [&str; 2] = ["error", "timeout"];
 /// The directives of an upstream that say how it chooses a server.
 const METHODS: [&str; 5] = ["least_conn", "random", "ip_hash", "hash", "least_time"];
 const TIME: &str = "a time such as `500ms` or `5s`";
@@ -40,6 +43,18 @@ pub(super) struct Policy {
     pub(super) non_idempotent: bool,
     /// 0 sets no limit.
     pub(super) tries: u32,
+}
+
+impl Default for Policy {
+    fn default() -> Self {
+        Policy {
+            read_timeout: Duration::from_secs(60),
+            connect_timeout: Duration::from_secs(60),
+            conditions: CONDITIONS.map(|(_, word)| DEFAULT_CONDITIONS.contains(&word)),
+            non_idempotent: false,
+            tries: 0,
+        }
+    }
 }
 
 /// The parameters of a `server`; `None` where it states none.
@@ -112,15 +127,19 @@ pub(super) fn group<'a>(
             }
         }
     }
-    // The location with the shortest prefix gets most kinds of request.
-    let mut routes = Vec::from_iter(&all.routes);
-    routes.shared_sort_by_key(|route| {
-        let words = &route.location.words;
-        let is_special = route.location.word(1).starts_with(['~', '=', '@']);
-        (is_special, route.upgrades, words[words.len() - 1].text.len())
-    });
+    // The location that takes any path, or else the shortest prefix, gets most kinds of request.
+    let mut routes: Vec<_> = (all.routes.iter())
+        .map(|route| {
+            let words = &route.location.words;
+            let is_special = route.location.word(1).starts_with(['~', '=']);
+            let is_limited = all.leads_to(route, &typical(ANY_PATH)) != Some(true);
+            let length = words[words.len() - 1].text.len();
+            ((is_limited, is_special, route.upgrades, all.pattern(route).is_named(), length), route)
+        })
+        .collect();
+    routes.shared_sort_by_key(|(rank, _)| *rank);
     let mut addresses = SortedMap::new();
-    for route in routes {
+    for (_, route) in routes {
         let url = route.pass.word(1);
         let (scheme, address) = url.split_once("://").unwrap_or(("", url));
         // A variable may follow the address, as in `http://api$request_uri`.
@@ -173,13 +192,13 @@ pub(super) fn conditions<'a>(route: &Route<'a>) -> Vec<&'a str> {
     match next_upstream {
         Some(list) if has_word(list, "off") => Vec::new(),
         Some(list) => list.words[1..].iter().map(|word| word.text.as_str()).collect(),
-        None => vec!["error", "timeout"],
+        None => DEFAULT_CONDITIONS.to_vec(),
     }
 }
 
 fn policy(route: &Route<'_>) -> Result<Policy, BadInput> {
     let [read_timeout, connect_timeout, next_upstream, tries] = route.settings;
-    let minute = Duration::from_secs(60);
+    let default = Policy::default();
     let words = conditions(route);
     if let Some(list) = next_upstream {
         for index in 1..list.words.len().max(2) {
@@ -188,11 +207,12 @@ fn policy(route: &Route<'_>) -> Result<Policy, BadInput> {
         }
     }
     Ok(Policy {
-        read_timeout: argument(read_timeout, TIME, parse_time)?.unwrap_or(minute),
-        connect_timeout: argument(connect_timeout, TIME, parse_time)?.unwrap_or(minute),
+        read_timeout: argument(read_timeout, TIME, parse_time)?.unwrap_or(default.read_timeout),
+        connect_timeout: argument(connect_timeout, TIME, parse_time)?
+            .unwrap_or(default.connect_timeout),
         conditions: CONDITIONS.map(|(_, word)| words.contains(&word)),
         non_idempotent: words.contains(&"non_idempotent"),
-        tries: argument(tries, COUNT, |text| text.parse().ok())?.unwrap_or(0),
+        tries: argument(tries, COUNT, |text| text.parse().ok())?.unwrap_or(default.tries),
     })
 }
 

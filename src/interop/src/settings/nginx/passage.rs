@@ -1,0 +1,225 @@
+//! Finds the locations through which the requests of an operation reach their upstream.
+//!
+//! A traced path is the one that the upstream has got, which need not be the one that was requested.
+//!
+//! Source: the documentation of `proxy_pass`.
+
+use hms_machine::protocol::Wire;
+use hms_machine::sorted::SortedSet;
+
+use super::includes;
+use super::locations::{Pattern, template_of};
+use super::routes::{Route, Routes, is_pass};
+use super::services::{Service, has_word};
+use crate::settings::paths::{compare, expression_of, typical};
+
+/// The locations of an operation, by their positions among the routes of its service. No other
+/// location of the files passes its requests on.
+#[derive(Debug, Default)]
+pub(super) struct Passage {
+    /// Those that take its requests, unless a parameter has a value that a location singles out.
+    pub(super) taken: Vec<usize>,
+    /// Those that may take some.
+    pub(super) undecided: Vec<usize>,
+}
+
+impl Passage {
+    /// `traced` are the paths of all operations of the service.
+    pub(super) fn of(
+        all: &Routes<'_>,
+        service: &Service<'_>,
+        template: Option<&str>,
+        traced: &SortedSet<&str>,
+    ) -> Passage {
+        let routes = &service.routes;
+        let Some(template) = template else {
+            return Passage { taken: Vec::new(), undecided: (0..routes.len()).collect() };
+        };
+
+        let mut passage = Passage::default();
+        for (position, (route, _)) in routes.iter().enumerate() {
+            match all.leads_to(route, template) {
+                Some(false) => {}
+                _ if all.leads_to(route, &typical(template)) == Some(true) => {
+                    passage.taken.push(position);
+                }
+                // The requests of `/books/new` are none of `/books/{id}`, if both are operations.
+                _ if is_of_other_operation(all.pattern(route), route, template, traced) => {}
+                _ => passage.undecided.push(position),
+            }
+        }
+
+        // WebSockets are no operations, so their location counts only if it is meant for the path.
+        if passage.taken.iter().any(|at| !routes[*at].0.upgrades) {
+            let (start, last) = template.rsplit_once('/').unwrap_or(("", template));
+            let path = format!("{start}/{}", typical(last));
+            let counts = |at: &usize| {
+                !routes[*at].0.upgrades || all.pattern(routes[*at].0).matches(&path) != Some(false)
+            };
+            passage.taken.retain(counts);
+            passage.undecided.retain(counts);
+        }
+        passage
+    }
+
+    /// All of them, the likeliest first.
+    pub(super) fn positions(&self) -> impl Iterator<Item = usize> {
+        self.taken.iter().chain(&self.undecided).copied()
+    }
+
+    /// The one whose settings the operation has in the model.
+    pub(super) fn modelled(&self) -> Option<usize> {
+        self.positions().next()
+    }
+}
+
+/// The paths that these calls state.
+pub(super) fn paths<'a>(wires: impl Iterator<Item = &'a Wire>) -> SortedSet<&'a str> {
+    wires.filter_map(|wire| wire.path.as_deref()).collect()
+}
+
+fn is_of_other_operation(
+    pattern: &Pattern<'_>,
+    route: &Route<'_>,
+    template: &str,
+    traced: &SortedSet<&str>,
+) -> bool {
+    let is_spelled_out = |other: &&str| match pattern {
+        Pattern::Exact(text) | Pattern::Prefix { text, .. } => text == other,
+        Pattern::Expression { text, .. } => expression_of(other).as_deref() == Some(text),
+        Pattern::Named(_) => false,
+    };
+    route.replacement().is_none()
+        && pattern.matches(&typical(template)) == Some(false)
+        && pattern.matches(template).is_none()
+        && traced.iter().filter(|other| **other != template).any(is_spelled_out)
+}
+
+impl Route<'_> {
+    /// What follows the address in its `proxy_pass`, if anything.
+    fn uri(&self) -> Option<&str> {
+        let (_, address) = self.pass.word(1).split_once("://")?;
+        // A variable at the start or after a colon stands for the host or the port.
+        let is_path = |at: &usize| *at > 0 && !address[..*at].ends_with(':');
+        let start = address.match_indices(['/', '$']).map(|(at, _)| at).find(is_path)?;
+        Some(&address[start..])
+    }
+
+    /// Whether the upstream learns the path that the client has sent, whatever nginx has made of it.
+    fn passes_original(&self) -> bool {
+        matches!(self.module, "fastcgi" | "scgi" | "uwsgi") || self.uri() == Some("$request_uri")
+    }
+
+    /// What its `proxy_pass` has in place of the matched part of a path, if anything.
+    pub(super) fn replacement(&self) -> Option<&str> {
+        self.uri().filter(|_| !self.passes_original())
+    }
+}
+
+impl Routes<'_> {
+    /// Whether a location passes on all requests that arrive with the paths of a template, or none.
+    pub(super) fn leads_to(&self, route: &Route<'_>, path: &str) -> Option<bool> {
+        if self.may_rewrite_to(route, path) {
+            return None;
+        }
+        let requested = match self.requested(route, path) {
+            Ok(requested) => requested,
+            Err(result) => return result,
+        };
+        let pattern = self.pattern(route);
+        if pattern.matches(&requested) == Some(false)
+            && !pattern.is_named()
+            && !route.passes_original()
+        {
+            return Some(false);
+        }
+
+        let journey = self.journey(self.server_of(route), &requested);
+        if journey.chosen.contains(&route.block) {
+            return (journey.chosen.len() == 1).then_some(true);
+        }
+        let is_handed_on = journey.named.contains(&route.block)
+            || (route.passes_original() && journey.redirected.contains(&route.block));
+        let is_sure = journey.is_certain && !self.blocks[journey.chosen[0]].has_pass();
+        if is_handed_on { is_sure.then_some(true) } else { Some(false) }
+    }
+
+    /// Whether the requests of a path may reach a location only after nginx has changed their path.
+    pub(super) fn is_redirected_to(&self, route: &Route<'_>, path: &str) -> bool {
+        route.passes_original()
+            && self.journey(self.server_of(route), path).redirected.contains(&route.block)
+    }
+
+    /// Whether a rewrite that keeps requests in a location may give them this path.
+    fn may_rewrite_to(&self, route: &Route<'_>, path: &str) -> bool {
+        let block = &self.blocks[route.block];
+        let breaks = || block.with_conditional().any(|directive| directive.word(0) == "break");
+        !route.passes_original()
+            && block.rewrites().any(|rewrite| {
+                (has_word(rewrite, "break") || breaks()) && may_give(rewrite.word(2), path)
+            })
+    }
+
+    /// The path that a location turns into this one, or else the result of [`Routes::leads_to`].
+    fn requested(&self, route: &Route<'_>, path: &str) -> Result<String, Option<bool>> {
+        let Some(new) = route.replacement() else { return Ok(path.to_owned()) };
+        match (self.pattern(route), path.strip_prefix(new)) {
+            (Pattern::Exact(text) | Pattern::Prefix { text, .. }, Some(rest)) => {
+                Ok(format!("{text}{rest}"))
+            }
+            _ => Err((!may_give(&format!("{new}$"), path)).then_some(false)),
+        }
+    }
+
+    /// Fails with cause and fix unless every file that can apply to a location was read.
+    pub(super) fn check_is_read(&self, route: &Route<'_>) -> Result<(), String> {
+        let mut around = self.ancestry(route.block);
+        if let Some(include) = around.find_map(|block| self.blocks[block].unread) {
+            return Err(includes::missing(include));
+        }
+        if self.blocks[self.server_of(route)].owner.is_none_or(|owner| owner.word(0) != "server") {
+            return Err(format!(
+                "the `server` around the location at {} was not read: give the file that includes \
+                 this one",
+                route.location.place()
+            ));
+        }
+        Ok(())
+    }
+
+    /// Fails with cause and fix if a path may take a way through the server of `route` that the files
+    /// do not show.
+    pub(super) fn check_way(&self, route: &Route<'_>, path: &str) -> Result<(), String> {
+        let requested = self.requested(route, path).unwrap_or_else(|_| path.to_owned());
+        let journey = self.journey(self.server_of(route), &requested);
+        if let Some(include) = journey.visited.iter().find_map(|block| self.blocks[*block].unread) {
+            return Err(includes::missing(include));
+        }
+
+        for block in journey.chosen.iter().chain(&journey.named).filter(|at| **at != route.block) {
+            let block = &self.blocks[*block];
+            let mut passes = block.with_conditional().filter(|directive| is_pass(directive));
+            if let Some(pass) =
+                passes.find(|pass| !block.has_pass() || pass.word(1).contains("://$"))
+            {
+                return Err(format!(
+                    "HMS cannot tell whether the `{}` at {} passes `{}` to this upstream: name an \
+                     upstream there, outside any `if`",
+                    pass.word(0),
+                    pass.place(),
+                    path.escape_debug()
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Whether a text with variables may give a path of a template.
+fn may_give(text: &str, path: &str) -> bool {
+    let given = template_of(text);
+    match given.strip_suffix('*') {
+        Some(start) => compare(path, "beg", start) != Some(false),
+        None => compare(path, "str", &given) != Some(false),
+    }
+}
