@@ -13,7 +13,7 @@ const SITE: &str = r#"upstream api {
     server 127.0.0.1:9002 max_fails=3 fail_timeout=30s weight=2;
     keepalive 8;
 }
-upstream plain { server 127.0.0.1:9003; keepalive 8; }
+upstream plain { server 127.0.0.1:9003; server 127.0.0.1:9004; keepalive 8; }
 
 server {
     listen unix:site.sock;
@@ -229,7 +229,8 @@ fn a_retry_is_written_only_if_nginx_repeats_one_of_the_methods() {
 
 #[test]
 fn grpc_pass_retries_neither_statuses_nor_calls_that_were_sent() {
-    let text = "location / { grpc_pass grpc://api:50051; grpc_next_upstream http_500; }";
+    let text = "upstream api { server a:1; server b:1; }
+        location / { grpc_pass grpc://api; grpc_next_upstream http_500; }";
     let files = [source("nginx.conf", text)];
     let found = import(&files);
     assert_eq!(found.services[0].protocol, Some(Protocol::Grpc));
