@@ -9,7 +9,9 @@ use crate::note::{Note, NoteKind};
 use crate::settings::kubernetes::Manifests;
 use crate::settings::recorder::{Recorder, note};
 use crate::settings::routing::Known;
-use crate::settings::{DeclaredService, FORMATS, Scope, Setting, System, SystemSettings, Value};
+use crate::settings::{
+    DeclaredService, FORMATS, Scope, Setting, System, SystemSettings, Value, nginx,
+};
 use crate::source::{Place, Source};
 
 /// Who reads a file.
@@ -57,7 +59,17 @@ pub(super) fn read(
         };
         let sources = Vec::from_iter(files.0.iter().map(|(source, _)| source));
         // Such a file is often a template that the container fills in when it starts.
-        if let Err(error) = (format.read)(&sources, &mut inner) {
+        let read = match format.system {
+            System::Nginx => nginx::read_with_hosts(&sources, &mut inner, &|host| {
+                let directory = &manifests.directory;
+                let callee = directory.resolve(host, None).or(directory.find(host));
+                callee
+                    .and_then(|callee| directory.host(callee))
+                    .is_some_and(|host| host.is_headless)
+            }),
+            _ => (format.read)(&sources, &mut inner),
+        };
+        if let Err(error) = read {
             let text = format!("{what}, since {}", error.cause);
             found.unread.add_significant(text, files.outer(&error.place));
             continue;

@@ -22,6 +22,8 @@ pub(super) struct Calls<'a> {
     pub(super) all: &'a Routes<'a>,
     pub(super) service: &'a Service<'a>,
     pub(super) known: &'a [KnownOperation],
+    /// Whether nginx has no other server to try.
+    pub(super) has_one_peer: bool,
 }
 
 impl Calls<'_> {
@@ -99,7 +101,7 @@ impl Calls<'_> {
 
     /// Says whether the model follows a location.
     fn describe(&self, position: usize, passages: &[Passage], found: &mut SystemSettings) {
-        let Calls { name, all, service, known } = *self;
+        let Calls { name, all, service, known, .. } = *self;
         let (route, policy) = &service.routes[position];
         let is_like = |other: usize| service.routes[other].1 == *policy;
         let paths: Vec<&str> = (known.iter().zip(passages))
@@ -190,11 +192,12 @@ impl Calls<'_> {
         let policy = route.map_or_else(Policy::default, |(_, policy)| policy);
         let stated = route.map(|(route, _)| route.settings).unwrap_or_default();
         let [read, connect, list, tries] = stated.map(|stated| stated.map(Directive::place));
+        let attempts = if self.has_one_peer { 1 } else { attempts(policy.tries) };
 
         let mut values = vec![
             ("timeout", Value::Duration(policy.read_timeout), read),
             ("connect_timeout", Value::Duration(policy.connect_timeout), connect),
-            ("retry.attempts", Value::Integer(attempts(policy.tries)), tries),
+            ("retry.attempts", Value::Integer(attempts), tries),
         ];
         for ((key, _), on) in CONDITIONS.into_iter().zip(policy.conditions) {
             values.push((key, Value::Switch(on), list.clone()));

@@ -46,6 +46,11 @@ fn edit(
     let mut edits = Edits::default();
     for targets in targets.chunk_by_mut(|target, other| target.part.id == other.part.id) {
         if let Some(service) = services.get(&targets[0].part.id) {
+            if let Some(line) = service.only_address() {
+                targets
+                    .iter_mut()
+                    .for_each(|target| reject_for_one_peer(request, line, target, export));
+            }
             Locations { request, all: &routes, service, edits: &mut edits, export }.write(targets);
             let target = &mut targets[0];
             let mut editor = Editor { request, service, target, edits: &mut edits, export };
@@ -58,6 +63,29 @@ fn edit(
     Ok(edits)
 }
 
+/// Gives up what needs several servers, since the address in this line is the only one.
+fn reject_for_one_peer(
+    request: &Request<'_>,
+    line: &Directive<'_>,
+    target: &mut Target<String>,
+    export: &mut Export,
+) {
+    let reason = format!(
+        "nginx has only the address at {}, so it neither retries, ejects nor tells replicas apart: \
+         list each replica as a `server` of an `upstream`",
+        line.place()
+    );
+    let mut services = request.services.iter();
+    let has_replicas =
+        services.any(|service| service.name == target.calls[0].to && service.replicas > 1);
+    for key in ["retry.", "passive_check.", "balancing."]
+        .into_iter()
+        .chain(has_replicas.then_some("connections."))
+    {
+        target.reject(key, &reason, export);
+    }
+}
+
 fn empty_fragment(targets: &[Target<String>]) -> Source {
     let mut text = String::from("# Put these settings into your upstreams and locations.\n");
     for targets in targets.chunk_by(|target, other| target.part.id == other.part.id) {
@@ -65,7 +93,8 @@ fn empty_fragment(targets: &[Target<String>]) -> Source {
         let name = &target.part.id;
         let pass = if target.speaks(Protocol::Grpc) { "grpc_pass grpc" } else { "proxy_pass http" };
         text += &format!("\nupstream {name} {{\n");
-        text += "    server 127.0.0.1:8080; # Stands for each of your servers.\n}\n";
+        text += "    server 127.0.0.1:8080; # These stand for your servers.\n";
+        text += "    server 127.0.0.1:8081;\n}\n";
         text += &format!("\nserver {{\n    location / {{\n        {pass}://{name};\n    }}\n}}\n");
     }
     Source { name: "nginx.conf".to_owned(), text }

@@ -5,7 +5,7 @@
 //!
 //! An operation has the settings of the location that takes its path, or the defaults if none does.
 //! Without a path, it has those of the location that takes most.
-//! All servers have the limits of the first.
+//! All servers have the limits of the first, and a host name has one address.
 //! There is one worker process. Hashing balancers choose at random. Ignored: weights, backup
 //! servers, and included files that are not imported. Blocks and includes nest 32 deep at most.
 
@@ -37,7 +37,7 @@ use self::routes::{File, MODULES, Routes};
 pub(super) use self::services::CONDITIONS;
 use self::services::{Service, has_word};
 use self::syntax::Directive;
-use super::directives::{code_lines, declare_backend};
+use super::directives::{code_lines, declare_backend, host_name};
 use super::proxy::add_system;
 use super::recorder::{Operations, Recorder, drop_inert, note, protocol_of};
 use super::{DeclaredService, Scope, System, SystemSettings};
@@ -104,6 +104,15 @@ fn first_word(line: &str) -> &str {
 }
 
 pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<(), BadInput> {
+    read_with_hosts(sources, found, &|_| false)
+}
+
+/// As [`read`], where some host names are known to have several addresses.
+pub(super) fn read_with_hosts(
+    sources: &[&Source],
+    found: &mut SystemSettings,
+    has_several_addresses: &dyn Fn(&str) -> bool,
+) -> Result<(), BadInput> {
     let files = parse_all(sources)?;
     let first_note = found.notes.len();
     let routes = routes::resolve(&files, found)?;
@@ -111,7 +120,8 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
     let operations = Operations::new(found);
     let has_one_worker = routes::has_one_worker(&files);
     for (name, service) in services::group(&routes, found)? {
-        read_service(&name, &routes, &service, &operations, found)?;
+        let has_one_peer = has_one_peer(&name, &service, has_several_addresses, found);
+        read_service(&name, &routes, &service, has_one_peer, &operations, found)?;
         if !has_one_worker {
             note_missing_zone(&name, &service, found);
         }
@@ -129,10 +139,38 @@ fn parse_all<'a>(sources: &[&'a Source]) -> Result<Vec<File<'a>>, BadInput> {
     sources.iter().map(|source| Ok((source.name.as_str(), syntax::parse(source)?))).collect()
 }
 
+/// Whether nginx sees a service as one server. `found` gets a note if it does.
+fn has_one_peer(
+    name: &str,
+    service: &Service<'_>,
+    has_several_addresses: &dyn Fn(&str) -> bool,
+    found: &mut SystemSettings,
+) -> bool {
+    let Some(line) = service.only_address() else { return false };
+    let address = line.word(1).split_once("://").map_or(line.word(1), |(_, address)| address);
+    let host = host_name(address.split('$').next().unwrap_or(address));
+    if host.is_some_and(has_several_addresses) {
+        return false;
+    }
+
+    let effect = "so nginx neither retries nor ejects there";
+    if host.is_some() || address.starts_with('$') {
+        let text = format!(
+            "the host name of `{name}` has one address, {effect}; if it has several, list them in an \
+             `upstream`"
+        );
+        note(found, NoteKind::Assumed, line.place(), text);
+    } else {
+        note(found, NoteKind::Read, line.place(), format!("`{name}` is one address, {effect}"));
+    }
+    true
+}
+
 fn read_service(
     name: &str,
     all: &Routes<'_>,
     service: &Service<'_>,
+    has_one_peer: bool,
     operations: &Operations,
     found: &mut SystemSettings,
 ) -> Result<(), BadInput> {
@@ -162,7 +200,7 @@ fn read_service(
     let protocol = declared.protocol.or(protocol_of(known));
     found.services.push(declared);
     let first_setting = found.settings.len();
-    Calls { name, all, service, known }.record(found);
+    Calls { name, all, service, known, has_one_peer }.record(found);
     shared_lines::record(service, &mut found.coverage);
     // The model counts as the workers do with a zone.
     found.coverage.followed.extend(service.directives("zone").map(Directive::place));
@@ -170,8 +208,10 @@ fn read_service(
     if let Some(upstream) = service.upstream {
         let text = format!("nginx's upstream `{name}` with {} servers", active.len());
         note(recorder.found, NoteKind::Read, upstream.block.place(), text);
-        record_method(service, &mut recorder);
-        record_servers(name, &active, &mut recorder)?;
+        record_method(service.method().filter(|_| !has_one_peer), &mut recorder);
+        record_servers(name, &active, has_one_peer, &mut recorder)?;
+    } else if has_one_peer {
+        recorder.switch("passive_check.enabled", false, None);
     }
     drop_inert(found, first_setting, System::Nginx, protocol);
     Ok(())
@@ -195,8 +235,8 @@ pub(super) fn attempts(tries: u32) -> u32 {
     if tries == 0 { 9 } else { tries }
 }
 
-fn record_method(service: &Service<'_>, recorder: &mut Recorder<'_>) {
-    let Some(method) = service.method() else {
+fn record_method(method: Option<&Directive<'_>>, recorder: &mut Recorder<'_>) {
+    let Some(method) = method else {
         return recorder.choice("balancing.choice", "round_robin", None);
     };
     let choice = match (method.word(0), method.word(1)) {
@@ -215,6 +255,7 @@ fn record_method(service: &Service<'_>, recorder: &mut Recorder<'_>) {
 fn record_servers(
     name: &str,
     servers: &[&Directive<'_>],
+    has_one_peer: bool,
     recorder: &mut Recorder<'_>,
 ) -> Result<(), BadInput> {
     let Some((first, others)) = servers.split_first() else { return Ok(()) };
@@ -226,7 +267,7 @@ fn record_servers(
         }
     }
     let place = |is_stated: bool| is_stated.then(|| first.place());
-    let max_fails = parameters.max_fails.unwrap_or(1);
+    let max_fails = if has_one_peer { 0 } else { parameters.max_fails.unwrap_or(1) };
     recorder.switch("passive_check.enabled", max_fails > 0, place(parameters.max_fails.is_some()));
     if max_fails > 0 {
         recorder.count("passive_check.max_fails", max_fails, place(parameters.max_fails.is_some()));

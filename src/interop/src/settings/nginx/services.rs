@@ -84,6 +84,17 @@ impl<'a> Service<'a> {
         !self.routes.is_empty() && self.routes.iter().all(|(route, _)| route.module == "grpc")
     }
 
+    /// The line with its only address, if it has no other. nginx then repeats no request and ejects
+    /// no server, however many replicas are behind that address.
+    pub(super) fn only_address(&self) -> Option<&'a Directive<'a>> {
+        let Some(upstream) = self.upstream else {
+            return self.routes.first().map(|(route, _)| route.pass);
+        };
+        let mut servers = self.directives("server");
+        let first = servers.next().filter(|first| !has_word(first, "resolve"));
+        first.filter(|_| upstream.unread.is_none() && servers.next().is_none())
+    }
+
     /// Whether a server has `max_conns`.
     pub(super) fn limits_connections(&self) -> bool {
         let mut words = self.directives("server").flat_map(|server| &server.words);

@@ -1,7 +1,7 @@
 use hms_machine::protocol::Protocol;
 use hms_machine::{Purpose, Seed, Streams};
 
-use crate::note::NoteKind::Ignored;
+use crate::note::NoteKind::{Assumed, Ignored};
 use crate::settings::Value::Integer;
 use crate::settings::harness::*;
 use crate::settings::{Scope, System, Value};
@@ -194,6 +194,25 @@ fn an_export_rounds_to_seconds_and_names_what_nginx_lacks() {
     let export = export(System::Nginx, &site(), &[call("users", "api")], &changes(&scope, &values));
     assert_eq!(export.applied, changes(&scope, &[("passive_check.fail_timeout", millis(2_000))]));
     assert_eq!(export.unsupported[0].setting.key, "active_check.enabled");
+}
+
+#[test]
+fn one_address_is_neither_retried_nor_ejected() {
+    let scope = Scope::calls_to("api");
+    for upstream in ["", "upstream api { least_conn; server 10.0.0.7 max_fails=2; }"] {
+        let site = "server { location / { proxy_pass http://api; proxy_next_upstream_tries 3; } }";
+        let files = [source("nginx.conf", &format!("{upstream}\n{site}"))];
+        let found = import(&files);
+        let expected = [("retry.attempts", Integer(1)), ("passive_check.enabled", OFF)];
+        assert_values(&found.settings, &scope, &expected);
+        assert_eq!(has_note(&found, Assumed, "has one address"), upstream.is_empty());
+
+        let timeout = ("timeout", millis(500));
+        let wanted = [timeout.clone(), ("retry.errors", ON), ("passive_check.enabled", ON)];
+        let export = export(System::Nginx, &files, &[request("GET /")], &changes(&scope, &wanted));
+        assert_eq!(export.applied, changes(&scope, &[timeout]));
+        assert!(export.unsupported[0].reason.contains("only the address"), "{export:?}");
+    }
 }
 
 #[test]
