@@ -13,6 +13,7 @@ use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_settings::Part::NginxLocation;
 
 use super::export::add_after;
+use super::includes;
 use super::locations::Pattern;
 use super::passage::{self, Passage};
 use super::routes::{MODELLED, Route, Routes};
@@ -56,12 +57,14 @@ impl Need<'_> {
     }
 
     fn reject(&mut self, directive: usize, reason: &str, export: &mut Export) {
-        if directive == LIST {
-            CONDITIONS.iter().for_each(|(key, _)| self.target.reject(key, reason, export));
-        } else {
-            self.target.reject(MODELLED[directive], reason, export);
-        }
+        keys_of(directive).for_each(|key| self.target.reject(key, reason, export));
     }
+}
+
+/// The keys that a directive of [`MODELLED`] sets.
+fn keys_of(directive: usize) -> impl Iterator<Item = &'static str> {
+    let conditions = CONDITIONS.into_iter().filter(move |_| directive == LIST).map(|(key, _)| key);
+    conditions.chain((directive != LIST).then_some(MODELLED[directive]))
 }
 
 /// The locations of one upstream.
@@ -110,7 +113,20 @@ impl Locations<'_> {
     fn write_located(&mut self, targets: &mut [Target<String>], positions: &[Vec<usize>]) {
         let routes = &self.service.routes;
         let has_changes = targets.iter().any(|target| KEYS.iter().any(|key| target.wants(key)));
-        let tested: Vec<usize> = positions.iter().flatten().map(|at| routes[*at].0.block).collect();
+        let tested: [SortedSet<usize>; MODELLED.len()] = std::array::from_fn(|directive| {
+            let blocks = |own: &[usize]| -> SortedSet<usize> {
+                own.iter().map(|at| routes[*at].0.block).collect()
+            };
+            let mut tested = blocks(&positions.concat());
+            // The model has one location for a call, so it cannot follow what only some inherit.
+            for (target, own) in targets.iter().zip(positions) {
+                let own = blocks(own);
+                if own.len() > 1 && !keys_of(directive).any(|key| target.wants(key)) {
+                    tested.retain(|block| !own.contains(block));
+                }
+            }
+            tested
+        });
 
         for (route, policy) in routes {
             // A file that is included twice is edited once.
@@ -286,8 +302,13 @@ impl Locations<'_> {
     }
 
     /// Writes the arguments on which the needs agree into the location, and leaves them the others.
-    /// `tested` are the blocks of the locations that simulated calls to this upstream take.
-    fn write_common(&mut self, route: &Route<'_>, needs: &mut [Need<'_>], tested: &[usize]) {
+    /// `tested` has for each directive the blocks in which the simulation shows its effect.
+    fn write_common(
+        &mut self,
+        route: &Route<'_>,
+        needs: &mut [Need<'_>],
+        tested: &[SortedSet<usize>],
+    ) {
         for directive in 0..MODELLED.len() {
             let mut concerned = needs.iter().filter(|need| need.depends_on(directive));
             let first = concerned.next().or(needs.first());
@@ -298,14 +319,9 @@ impl Locations<'_> {
 
             // A location within this one would inherit the value, and might then repeat its writes.
             if common.is_some()
-                && let Some(heir) = self.untested_heir(route, directive, tested)
+                && let Err(reason) = self.check_heirs(route, directive, &tested[directive])
             {
                 common = None;
-                let reason = format!(
-                    "the location at {} would inherit it untested: state `{}` there",
-                    heir.location.place(),
-                    name_of(route, directive)
-                );
                 for need in needs.iter_mut().filter(|need| !need.target.is_operation()) {
                     need.reject(directive, &reason, self.export);
                     need.arguments[directive] = None;
@@ -325,21 +341,37 @@ impl Locations<'_> {
         }
     }
 
-    /// A location within `outer` that inherits a directive from it, and is not among the `tested`.
-    fn untested_heir(
+    /// Fails with cause and fix if a location within `outer` may inherit a directive from it, and is
+    /// not among the `tested`.
+    fn check_heirs(
         &self,
         outer: &Route<'_>,
         directive: usize,
-        tested: &[usize],
-    ) -> Option<&Route<'_>> {
+        tested: &SortedSet<usize>,
+    ) -> Result<(), String> {
+        // The blocks within a block follow it directly.
+        let is_within = |inner: &usize| self.all.ancestry(*inner).any(|block| block == outer.block);
+        let mut within = (outer.block..self.all.blocks.len()).take_while(is_within);
+        if let Some(include) = within.find_map(|block| self.all.blocks[block].unread) {
+            return Err(includes::missing(include));
+        }
+
         let origin = |route: &Route<'_>| {
             route.settings[directive].map(|stated| (stated.place(), stated.span()))
         };
-        self.all.routes.iter().find(|inner| {
-            !tested.contains(&inner.block)
+        let heir = self.all.routes.iter().find(|inner| {
+            inner.block != outer.block
+                && !tested.contains(&inner.block)
                 && inner.module == outer.module
-                && self.all.ancestry(inner.block).any(|block| block == outer.block)
+                && is_within(&inner.block)
                 && origin(inner) == origin(outer)
+        });
+        heir.map_or(Ok(()), |heir| {
+            Err(format!(
+                "the location at {} would inherit it untested: state `{}` there",
+                heir.location.place(),
+                name_of(outer, directive)
+            ))
         })
     }
 

@@ -1,8 +1,8 @@
 //! Matches a regular expression against all paths of a template at once.
 //!
 //! It follows the positions in the template at which a match can stand, once for some path and once
-//! for every path. Assertions such as `(?!…)` may hold or not. An expression with other extensions of
-//! PCRE, such as a back reference, is not understood. In both cases the result is `None`.
+//! for every path. An assertion such as `(?!…)` may hold or not, and a back reference may be any
+//! text. An expression with other extensions of PCRE is not understood.
 
 use std::cell::Cell;
 
@@ -95,12 +95,28 @@ impl Parser<'_> {
             b'(' if depth < DEPTH_MAX => return self.bracketed(depth),
             b'(' | b'*' | b'+' | b'?' | b'{' => return None,
             b'\\' if self.take("b") => return Some(Node::Assertion),
+            b'\\' if self.take_back_reference() => {
+                let text =
+                    Node::Repeat { node: Box::new(Node::Class(Class::MAX)), min: 0, max: None };
+                return Some(Node::Group(vec![vec![Node::Assertion, text]]));
+            }
             b'\\' => self.escaped()?,
             b'.' => Class::MAX,
             b'[' => return self.class().map(Node::Class),
             sign => 1 << sign,
         };
         Some(Node::Class(self.folded(class)))
+    }
+
+    /// Takes the `1` of `\1`, or the `g1` of `\g1`.
+    fn take_back_reference(&mut self) -> bool {
+        let number = self.rest.strip_prefix('g').unwrap_or(self.rest);
+        let rest = number.trim_start_matches(|sign: char| sign.is_ascii_digit());
+        let is_reference = rest.len() < number.len();
+        if is_reference {
+            self.rest = rest;
+        }
+        is_reference
     }
 
     /// What follows a `(`.

@@ -109,6 +109,13 @@ fn a_location_that_no_simulated_request_takes_inherits_no_retries() {
 }
 
 #[test]
+fn a_location_with_an_unread_file_inherits_no_retries() {
+    let files = site(&format!("{PASS} location /pay {{ include pay.conf; }}"), "");
+    let export = export_retries_of_reads(&files, &[request("GET /cart")]);
+    assert!(export.files[0].after.contains("location = /cart"), "{export:?}");
+}
+
+#[test]
 fn a_second_export_edits_the_locations_of_the_first() {
     let calls = ["GET /cart", "PUT /name"].map(request);
     let first = round_trip(System::Nginx, &site(PASS, ""), &calls, &[("retry.errors", ON)]);
