@@ -46,6 +46,7 @@ use self::kubernetes::Manifests;
 pub(crate) use self::kubernetes::WORKLOADS;
 pub use self::kubernetes::listing::{Listing, resource};
 pub(crate) use self::links::is_main;
+pub use self::nginx::{check_included_folders, is_snippet as is_nginx_snippet};
 pub use self::pools::Pool;
 pub(crate) use self::spring::application_of;
 use self::unread::Unread;

@@ -333,6 +333,10 @@ fn read_files(
         let fix = "name the manifests or configuration files to change";
         return Err(bad(&first.display().to_string(), "it has no settings of a service", fix));
     }
+    if options.system == System::Nginx {
+        let others_beside = |file: &str| paths::others_beside(file, &found.settings);
+        settings::check_included_folders(&found.settings, &others_beside)?;
+    }
     let Some(out) = &options.out else { return Ok((found, selection)) };
     let name = out.display().to_string();
     if found.has_used(out) || (out.exists() && !out.is_file()) {

@@ -9,8 +9,11 @@ use std::path::{Path, PathBuf};
 
 use hms_interop::error::BadInput;
 use hms_interop::patch::FileChange;
+use hms_interop::source::Source;
+use hms_machine::sorted::SortedSet;
 
-use crate::import::files::bad;
+use crate::import::files::{bad, read_source};
+use crate::import::layout::{canonical, file_name, folder_of};
 
 /// Renames the files to their paths from the working folder. If one lies outside, the paths begin
 /// in the innermost folder that has them all, which is returned. With `from_repository`, the
@@ -37,6 +40,24 @@ pub(super) fn make_relative(
         file.name = parts.map(|part| part.to_string_lossy()).collect::<Vec<_>>().join("/");
     }
     Ok(working.is_none().then_some(root))
+}
+
+/// The files in the folder of `file` that have more than comments, and are not among the `read`.
+pub(super) fn others_beside(file: &str, read: &[Source]) -> Vec<String> {
+    let read: SortedSet<PathBuf> =
+        read.iter().map(|source| canonical(Path::new(&source.name))).collect();
+    let has_code = |path: &PathBuf| {
+        let is_code = |line: &str| !line.trim().is_empty() && !line.trim().starts_with('#');
+        path.is_file()
+            && read_source(path).ok().is_none_or(|source| source.text.lines().any(is_code))
+    };
+
+    let entries = fs::read_dir(folder_of(Path::new(file))).into_iter().flatten().flatten();
+    let paths: SortedSet<PathBuf> = entries.map(|entry| entry.path()).collect();
+    let others = paths
+        .into_iter()
+        .filter(|path| !file_name(path).starts_with('.') && !read.contains(&canonical(path)));
+    others.filter(has_code).map(|path| path.display().to_string()).collect()
 }
 
 /// Where a file is, or will be, without links.

@@ -6,6 +6,49 @@ use hms_machine::sorted::SortedSet;
 
 use super::routes::File;
 use super::syntax::Directive;
+use super::{parse_all, recognize};
+use crate::error::BadInput;
+use crate::source::{Place, Source};
+
+/// Fails if an `include` with `*` within a server takes a file that was not read. `others_beside`
+/// lists such files in the folder of one that was.
+///
+/// # Errors
+/// Also if a file of nginx is malformed.
+pub fn check_included_folders(
+    sources: &[Source],
+    others_beside: &dyn Fn(&str) -> Vec<String>,
+) -> Result<(), BadInput> {
+    let sources: Vec<&Source> = sources.iter().filter(|source| recognize(source)).collect();
+    let files = parse_all(&sources)?;
+    let mut pending: Vec<(&Directive<'_>, bool)> = Vec::new();
+    for (_, top) in &files {
+        let is_snippet =
+            !top.iter().any(|directive| matches!(directive.word(0), "http" | "server"));
+        pending.extend(top.iter().map(|directive| (directive, is_snippet)));
+    }
+
+    while let Some((directive, is_in_server)) = pending.pop() {
+        let is_within = is_in_server || matches!(directive.word(0), "server" | "upstream");
+        pending.extend(directive.children().iter().map(|child| (child, is_within)));
+
+        let pattern = directive.word(1);
+        if is_in_server
+            && directive.word(0) == "include"
+            && is_wildcard(pattern)
+            && let Some((given, _)) = files.iter().find(|(path, _)| names_file(pattern, path))
+            && let Some(file) =
+                others_beside(given).into_iter().find(|path| names_file(pattern, path))
+        {
+            return Err(BadInput {
+                place: Place { file, line: None },
+                cause: format!("it was not read, and {} includes it", directive.place()),
+                fix: "give it with the other files, or put its lines into one of them".to_owned(),
+            });
+        }
+    }
+    Ok(())
+}
 
 /// The patterns of all includes.
 pub(super) fn patterns<'a>(directives: &'a [Directive<'a>], found: &mut SortedSet<&'a str>) {
@@ -40,7 +83,7 @@ pub(super) fn is_wildcard(pattern: &str) -> bool {
 }
 
 /// Whether a pattern has the name of a file, and with `*` its folder too.
-pub(super) fn names_file(pattern: &str, path: &str) -> bool {
+fn names_file(pattern: &str, path: &str) -> bool {
     let mut wanted = pattern.rsplit('/');
     let mut parts = path.rsplit(['/', '\\']);
     let pattern = wanted.next().unwrap_or("");

@@ -33,6 +33,7 @@ use hms_settings::Part::NginxLocation;
 
 use self::calls::Calls;
 pub(super) use self::export::export;
+pub use self::includes::check_included_folders;
 use self::routes::{File, MODULES, Routes};
 pub(super) use self::services::CONDITIONS;
 use self::services::{Service, has_word};
@@ -55,6 +56,10 @@ const SNIPPET_BYTES_MAX: usize = 1 << 20;
 /// Whether the file has a block or a directive of nginx, and is no YAML, JSON or script that only
 /// quotes one.
 pub(super) fn recognize(source: &Source) -> bool {
+    has_settings(source) || is_snippet(source)
+}
+
+fn has_settings(source: &Source) -> bool {
     let is_tag = |line: &&str| ["{{", "{%", "{#", "<%"].iter().any(|tag| line.starts_with(tag));
     let mut lines = code_lines(&source.text).filter(|line| !is_tag(line)).peekable();
     let begins_with_directive = lines.peek().is_some_and(|line| {
@@ -71,13 +76,12 @@ pub(super) fn recognize(source: &Source) -> bool {
         }
         _ => false,
     };
-    begins_with_directive
-        && !super::haproxy::recognize(source)
-        && (lines.any(is_known) || is_snippet(source))
+    begins_with_directive && !super::haproxy::recognize(source) && lines.any(is_known)
 }
 
-/// Whether the file is made to be included in a server or a location, as `proxy_params` is.
-fn is_snippet(source: &Source) -> bool {
+/// Whether a file has no settings of the model, but is made to be included in a server or a location
+/// of nginx, as `proxy_params` is.
+pub fn is_snippet(source: &Source) -> bool {
     let is_known = |directive: &Directive<'_>| {
         let name = directive.word(0);
         let is_like =
@@ -97,6 +101,8 @@ fn is_snippet(source: &Source) -> bool {
     source.text.len() <= SNIPPET_BYTES_MAX
         && syntax::parse(source)
             .is_ok_and(|top| top.iter().all(is_plain) && top.iter().any(is_known))
+        && !has_settings(source)
+        && !super::haproxy::recognize(source)
 }
 
 fn first_word(line: &str) -> &str {
