@@ -380,6 +380,14 @@ impl Lock {
         (2 * printed > objects().count()).then(|| Listing::with_all(kinds))
     }
 
+    /// Whether the import has left a file of this name and content unread.
+    pub(crate) fn has_unread(&self, file: &Source) -> bool {
+        let name = file_name(Path::new(&file.name));
+        self.unread.iter().any(|(path, digest)| {
+            file_name(Path::new(path)) == name && *digest == self.format.digest_of_file(file)
+        })
+    }
+
     pub(crate) fn has_object(&self, name: &str) -> bool {
         self.objects.iter().any(|object| object.name == name)
     }

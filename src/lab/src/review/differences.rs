@@ -105,6 +105,14 @@ const LATER_TOPICS: [Topic; 8] = [
     },
 ];
 
+/// The beginnings of keys, each with the directive that sets it. The first that fits counts.
+const NGINX_DIRECTIVES: [(&str, &str); 4] = [
+    ("timeout", "proxy_read_timeout"),
+    ("connect_timeout", "proxy_connect_timeout"),
+    ("retry.attempts", "proxy_next_upstream_tries"),
+    ("retry.", "proxy_next_upstream"),
+];
+
 /// These say where requests and probes go, and the model cannot tell whether anything answers there.
 const TARGETS: [&str; 7] = [
     ".match[",
@@ -324,7 +332,7 @@ pub(super) fn drop_rereadings(
     differences: &[Difference<'_>],
     edits: &mut Vec<Edit>,
 ) -> Option<Remark> {
-    if old.direct_callees.is_some() || edits.iter().any(|edit| edit.topic() == "system") {
+    if edits.iter().any(|edit| edit.topic() == "system") {
         return None;
     }
 
@@ -346,11 +354,37 @@ pub(super) fn drop_rereadings(
             && !differences.iter().any(is_cause)
     };
 
+    // A changed timeout or retry of nginx changes no other setting.
+    let changed_names: Option<Vec<_>> =
+        differences.iter().map(|difference| nginx_directive(difference)).collect();
+    let changed_names =
+        changed_names.filter(|_| !old.hides_values() && moved([old, new], differences).is_none());
+    let is_of_other_line = |edit: &Edit| {
+        let own = NGINX_DIRECTIVES.iter().find(|(key, _)| edit.key.starts_with(key));
+        // A line may have several directives.
+        let mut places =
+            [old, new].into_iter().filter_map(|lock| lock.place(&edit.scope, &edit.key));
+        changed_names
+            .as_ref()
+            .is_some_and(|names| own.is_none_or(|(_, name)| !names.contains(name)))
+            && !places.any(|place| differences.iter().any(|difference| difference.place == place))
+    };
+
     let count = edits.len();
-    edits.retain(|edit| !is_direct(edit) && !is_of_old_location(edit));
+    edits.retain(|edit| !is_of_other_line(edit));
+    if old.direct_callees.is_none() {
+        edits.retain(|edit| !is_direct(edit) && !is_of_old_location(edit));
+    }
     let text = "The model is from an earlier version, which gave a proxy's settings to calls that \
         do not get them. Import the unchanged files again.";
     (edits.len() < count).then(|| Remark { text: text.to_owned(), place: None })
+}
+
+/// The one of [`NGINX_DIRECTIVES`] that differs.
+fn nginx_directive(difference: &Difference<'_>) -> Option<&'static str> {
+    let Difference { object, field, .. } = difference;
+    let mut names = NGINX_DIRECTIVES.iter().map(|(_, name)| *name);
+    names.find(|name| object.name == System::Nginx.name() && field.path == *name)
 }
 
 /// The line that states an edit, or else the difference that is most like it.

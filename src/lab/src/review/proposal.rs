@@ -198,6 +198,10 @@ fn read_files(
     };
     let selection = Selection::make(&mut found, &request)
         .map_err(|error| if stop() { Error::Interrupted } else { error.into() })?;
+    // Earlier releases did not read the snippets of nginx, so their lines would look new.
+    found
+        .settings
+        .retain(|file| !(old.has_unread(file) && hms_interop::settings::is_nginx_snippet(file)));
     let origins = selection.origins();
     let unread = selection.unread(&found, file);
     let read = |arrangement| {
