@@ -181,6 +181,15 @@ impl Space {
                 return false;
             }
 
+            // Only timeouts act there, and the limit of connections to an only replica.
+            let needs_peers = !setting.is(Key::Timeout)
+                && !setting.is(Key::ConnectTimeout)
+                && (!setting.name.starts_with("connections.")
+                    || self.scenario.services[call.to].replicas > 1);
+            if system == Some(System::Nginx) && needs_peers && self.has_one_peer(call) {
+                return false;
+            }
+
             // Users do not run the application's library.
             if system == Some(System::Resilience4j)
                 && self.scenario.loads.iter().any(|load| load.name == call.from)
@@ -373,6 +382,17 @@ impl Space {
             values.retain(|value| self.is_safe(&with(*value), scope));
         }
         values
+    }
+
+    /// Whether nginx sees the replicas of a callee as one server. An import then gives the call one
+    /// attempt, and fixes its balancing.
+    fn has_one_peer(&self, call: &Call) -> bool {
+        let callee = &self.scenario.services[call.to];
+        let scope = self.scope_of(call);
+        let attempts = Key::RetryAttempts.name();
+        callee.fixed.contains(&Fixed::Balancing)
+            && settings::effective(&self.scenario, &self.baseline, &scope, attempts)
+                == Some(Value::Integer(1))
     }
 
     /// Whether a call only reads, and can get a setting without any write of its callee.
