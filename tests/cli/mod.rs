@@ -28,6 +28,9 @@ mod judgement;
 mod live;
 mod measurements;
 mod metrics;
+mod nginx;
+#[cfg(unix)]
+mod nginx_patches;
 mod outages;
 mod passing_faults;
 mod plans;
