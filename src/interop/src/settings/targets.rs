@@ -346,11 +346,12 @@ pub(super) fn report<Id>(
         let retries_errors = after("retry.errors") == Some(&Value::Switch(true));
         for key in keys.iter().filter(|key| (target.has_side_effect)(key)) {
             let is_implied = *key == "retry.unavailable" && retries_errors;
-            if let Some(value) = after(key)
-                && !is_implied
-                && value_in(&readings.before.settings, in_files, key) != Some(value)
-                && request.before(in_scenario, key) != Some(value)
-            {
+            let Some(value) = after(key).filter(|_| !is_implied) else { continue };
+            let is_new = value_in(&readings.before.settings, in_files, key) != Some(value)
+                && request.before(in_scenario, key) != Some(value);
+            // An operation may keep a value that its service has lost.
+            let of_service = value_in(&export.applied, in_scenario, key);
+            if is_new || of_service.is_some_and(|other| other != value) {
                 applied.push(target.setting(key, value));
             }
         }
