@@ -21,6 +21,7 @@ use std::process::Command;
 use flate2::read::GzDecoder;
 use hms_search::summary::Summary;
 
+use super::export::git;
 use super::{Bench, repository};
 
 /// A folder to work in, with the stored folder of this name in it.
@@ -554,4 +555,44 @@ fn a_stored_search_has_measured_another_queue_timeout_than_it_wrote() {
     let winner: serde_json::Value = finalists.ok().lines().next().unwrap().parse().unwrap();
     assert_eq!(winner["chosen"], "winner");
     assert!(winner["overrides"].as_str().unwrap().contains("queue_timeout = \"750ms\""));
+}
+
+#[test]
+fn the_export_of_a_search_that_wrote_other_values_has_the_measured_ones() {
+    let bench = extracted("haproxy-8ab3d5af");
+    let export = json_of(&bench, "export queue --to haproxy --patch haproxy.cfg");
+    let released = fs::read_to_string(bench.path("released.diff")).unwrap();
+    assert_eq!(export["text"], released.replace("timeout queue 2s", "timeout queue 750ms"));
+    let remark = export["remarks"][0].as_str().unwrap();
+    assert!(remark.contains("connections.queue_timeout = 2s in place of 750ms"), "{remark}");
+
+    // Files that have the released patch get the one that corrects it.
+    git(&bench.path(""), &["apply", "released.diff"]);
+    let export = json_of(&bench, "export queue --to haproxy --patch haproxy.cfg");
+    let mut added: Vec<&str> = export["text"].as_str().unwrap().lines().collect();
+    added.retain(|line| line.starts_with("+ "));
+    assert_eq!(added, ["+    timeout queue 750ms"; 2]);
+
+    fs::remove_file(bench.path("queue/front.parquet")).unwrap();
+    bench.hms(&["export", "queue", "--to", "haproxy"]).fails(2, &["front.parquet", "--fresh"]);
+}
+
+#[test]
+fn a_search_that_wrote_other_values_is_no_stack_until_it_is_confirmed_again() {
+    let bench = extracted("haproxy-8ab3d5af");
+    let refused = bench.hms(&["run", "queue.toml", "--stack", "queue"]);
+    refused.fails(2, &["2s in place of 750ms", "`hms evolve queue --point 1`"]);
+    json_of(&bench, "run queue.toml --stack queue/best/recommended.toml --out as-written");
+
+    let answer = json_of(&bench, "evolve queue --point 1");
+    let changes = answer["changes"].as_array().unwrap();
+    let natives: Vec<&str> =
+        changes.iter().filter_map(|change| change["native"].as_str()).collect();
+    assert!(natives.contains(&"backend: timeout queue 750ms"), "{natives:?}");
+    assert!(natives.contains(&"server: maxconn 8"), "{natives:?}");
+    for file in ["best/recommended.toml", "recommendation.json"] {
+        let text = fs::read_to_string(bench.path("queue").join(file)).unwrap();
+        assert!(text.replace('\\', "").contains("connections.queue_timeout = \"750ms\""), "{file}");
+    }
+    json_of(&bench, "run queue.toml --stack queue --out as-measured");
 }

@@ -102,7 +102,8 @@ impl From<SideError> for Failure {
             SideError::Results(error) => error.into(),
             SideError::Sweep(error) => error.into(),
             SideError::Stack(error) => error.into(),
-            SideError::Unknown { .. }
+            SideError::Unmeasured(_)
+            | SideError::Unknown { .. }
             | SideError::Search { .. }
             | SideError::Unfinished { .. }
             | SideError::NoStack { .. }

@@ -64,9 +64,13 @@ pub fn pick(pick: &Pick, options: &SearchOptions<'_>) -> Result<SearchResult, Se
         (found, unknown) if unknown.is_empty() => Ok(found),
         _ => Err(wrong("this version has other settings\n  fix: search again")),
     };
-    let mut kept = point.changes.clone();
-    kept.retain(|change| !pick.without.contains(&change.text));
-    let winner = find(&kept)?;
+
+    // The text of a change depends on the others, so the result may word it otherwise than the point.
+    let shown = [&point.changes, &findings.changes, &findings.left_out].into_iter().flatten();
+    let unwanted = shown.filter(|change| pick.without.contains(&change.text));
+    let unwanted = find(&unwanted.cloned().collect::<Vec<_>>())?;
+    let mut winner = find(&point.changes)?;
+    winner.retain(|gene, _| !unwanted.contains_key(gene));
     if winner.is_empty() || !plan.space.is_valid(&winner) {
         return Err(wrong("no valid changes are left\n  fix: leave fewer out"));
     }

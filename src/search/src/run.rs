@@ -161,7 +161,7 @@ pub(crate) fn run_in(
 /// Writes the table of finalists, and then the files that complete the folder.
 fn write_result(folder: &Path, run: &Run<'_>, result: &SearchResult) -> Result<(), EvolveError> {
     tables::write_finalists(folder, &run.trials, &run.finalists, &run.names(), &result.front)?;
-    files::write(folder, run.plan, result)
+    files::write(folder, run.plan, run.winner(), result)
 }
 
 /// Stores the result, or else the tables and the best candidate so far.

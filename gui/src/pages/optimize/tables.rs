@@ -159,7 +159,9 @@ fn change_ui(
     response.widget_info(|| WidgetInfo::selected(Role::CheckBox, true, is_on, &change.text));
     place.add(Label::new(RichText::new(&change.place).font(bold(Size::Body))).truncate());
     setting.add(Label::new(&change.label).truncate());
-    values.add(Label::new(format!("{} → {}", change.before, change.after)).truncate());
+    values
+        .add(Label::new(format!("{} → {}", change.before, change.after)).truncate())
+        .on_hover_text(&change.text);
     if has_share {
         let width = (share.available_width() - 42.0) * change.share as f32;
         let (bar, _) = share.allocate_exact_size(vec2(width.max(0.0), 13.0), Sense::hover());

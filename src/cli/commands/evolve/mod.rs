@@ -41,7 +41,7 @@ Exit codes: 0 ok, 1 a file is damaged or nothing was chosen, 2 a file or flag is
 --json prints one object. For a scenario:
   scenario, baseline, objective, verdict (confirmed, confirmed_with_warnings, inconclusive, too_small, worse, nothing_found), warnings, notes,
   improvement and error_rate_improvement: { estimate, low, high } (by what share it is lower than the baseline's, on held-out seeds), p,
-  changes: [{ scope, setting, baseline, value, share, text, native }] (times in seconds),
+  changes: [{ scope, setting, baseline, value, share, text, native, along (if it sets further values) }] (times in seconds),
   conditions: [{ condition, seeds, baseline, optimized, violated }],
   stress: { tried, cases: [{ faults, baseline, optimized, p, is_worse, was_added }] } (error rates),
   family: { range, by_fault, harmed, dropped, to_measure, weak_points } (null without ranges or episodes; changes have evidence),

@@ -39,6 +39,9 @@ pub enum SideError {
     /// A stack configuration cannot be read.
     #[error(transparent)]
     Stack(#[from] InputError),
+    /// The stack file of a search does not have the values that the search has measured.
+    #[error(transparent)]
+    Unmeasured(#[from] hms_search::NoRecommendation),
     /// The folder holds no results of hms.
     #[error("{} holds no results: name a folder of `hms run` or `hms sweep`, or compare stack configurations on a scenario: hms compare SCENARIO --stack A --stack B", folder.display())]
     Unknown {
@@ -294,8 +297,8 @@ pub fn stack(path: &Path) -> Result<Preset, SideError> {
 /// The file of a stack configuration: the path itself, or the winner in a search's folder.
 ///
 /// # Errors
-/// [`SideError::Unfinished`] if the search has no winner yet, and [`SideError::NoStack`] for a
-/// folder of anything else.
+/// [`SideError::Unfinished`] if the search has no winner yet, [`SideError::Unmeasured`] if an earlier
+/// release wrote it wrongly, and [`SideError::NoStack`] for a folder of anything else.
 pub fn stack_file(path: &Path) -> Result<PathBuf, SideError> {
     if FolderKind::of(path) != FolderKind::Search {
         return if path.is_dir() {
@@ -304,12 +307,18 @@ pub fn stack_file(path: &Path) -> Result<PathBuf, SideError> {
             Ok(path.to_owned())
         };
     }
+
     // A campaign has a knee; the search of a plain scenario has only its recommendation.
-    let mut files =
-        ["knee.toml", "recommended.toml"].into_iter().map(|name| path.join(BEST).join(name));
-    files
-        .find(|file| file.is_file())
-        .ok_or_else(|| SideError::Unfinished { folder: path.to_owned() })
+    let [knee, recommended] =
+        ["knee.toml", "recommended.toml"].map(|name| path.join(BEST).join(name));
+    if knee.is_file() {
+        return Ok(knee);
+    }
+    if !recommended.is_file() {
+        return Err(SideError::Unfinished { folder: path.to_owned() });
+    }
+    hms_search::folder::check_stack_file(path)?;
+    Ok(recommended)
 }
 
 /// Two sides, and what the second makes worse for users.

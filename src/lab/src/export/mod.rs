@@ -24,6 +24,7 @@ use hms_interop::settings;
 use hms_results::Build;
 use hms_search::EvolveError;
 use hms_search::{Finding, NoRecommendation, Recommendation, SearchError};
+use hms_stack::Configuration;
 use hms_study::trials::Step;
 use serde_json::{Value, json};
 
@@ -92,6 +93,24 @@ pub struct Outcome {
     pub is_remeasured: bool,
     /// The written settings against the baseline.
     pub verdict: Verdict,
+}
+
+/// Changes in the terms of a system, before their verdict. Its fields are those of an [`Outcome`].
+#[derive(Clone, Debug)]
+pub struct Draft {
+    /// The diff, or the fragment.
+    pub text: String,
+    files: Vec<String>,
+    root: Option<PathBuf>,
+    /// The settings that apply with another value than the recommended one, in words.
+    pub adjusted: Vec<String>,
+    /// The settings without a counterpart.
+    pub omitted: Vec<Omission>,
+    remarks: Vec<String>,
+    /// The baseline with the settings as they are written.
+    pub stack: Configuration,
+    /// Whether every call and service then has the recommended settings.
+    pub is_as_recommended: bool,
 }
 
 /// Why nothing was exported.
@@ -207,6 +226,53 @@ pub fn export_changes(
     progress: &dyn Fn(Event),
     stop: Stop<'_>,
 ) -> Result<Outcome, Error> {
+    let Draft { text, files, root, adjusted, omitted, remarks, stack, is_as_recommended } =
+        draft(recommendation, folder, options, stop)?;
+
+    // Judge the settings as they were written, which may differ from the recommended ones.
+    let is_verdict_valid = is_as_recommended && !recommendation.is_outdated;
+    let verdict = if is_verdict_valid {
+        recommendation.verdict.clone()
+    } else {
+        progress(Event::Measuring);
+        let watch = |_: Step| !stop();
+        match recommendation.measure(&stack, options.jobs, &options.build, &watch) {
+            Ok(verdict) => verdict,
+            Err(SearchError::Folder(EvolveError::Interrupted)) => return Err(Error::Interrupted),
+            Err(error) => return Err(Error::Verdict(error.to_string())),
+        }
+    };
+    if verdict.finding == Finding::Worse {
+        return Err(Error::Worse {
+            headlines: [verdict.headlines, verdict.warnings].concat(),
+            omitted,
+        });
+    }
+    if let Some(out) = &options.out {
+        files::replace(out, text.as_bytes())?;
+    }
+    Ok(Outcome {
+        text,
+        files,
+        root,
+        adjusted,
+        omitted,
+        remarks,
+        is_remeasured: !is_verdict_valid,
+        verdict,
+    })
+}
+
+/// Writes changes in the terms of a system, but neither judges nor stores the text.
+///
+/// # Errors
+/// If a file cannot be patched, nothing can be written, or what can would repeat writes.
+pub fn draft(
+    recommendation: &Recommendation,
+    folder: &Path,
+    options: &Options,
+    stop: Stop<'_>,
+) -> Result<Draft, Error> {
     let unless_stopped = |error: BadInput| if stop() { Error::Interrupted } else { error.into() };
     let (found, selection) = read_files(folder, options, stop).map_err(unless_stopped)?;
     let translation = Translation::new(&recommendation.inputs);
@@ -234,44 +300,23 @@ pub fn export_changes(
         (text, root, names)
     };
 
-    // Judge the settings as they were written, which may differ from the recommended ones.
     let effect = translation.effect(recommendation, &written.applied).map_err(Error::Verdict)?;
     if let Some(writes) = endangered_writes(recommendation, &effect.stack) {
         let headline = format!("As they can be written, they would repeat the writes to {writes}.");
         return Err(Error::Worse { headlines: vec![headline], omitted });
     }
-    let is_verdict_valid = effect.is_as_recommended
-        && recommendation.parameters.is_empty()
-        && !recommendation.is_outdated;
-    let verdict = if is_verdict_valid {
-        recommendation.verdict.clone()
-    } else {
-        progress(Event::Measuring);
-        let watch = |_: Step| !stop();
-        match recommendation.measure(&effect.stack, options.jobs, &options.build, &watch) {
-            Ok(verdict) => verdict,
-            Err(SearchError::Folder(EvolveError::Interrupted)) => return Err(Error::Interrupted),
-            Err(error) => return Err(Error::Verdict(error.to_string())),
-        }
-    };
-    if verdict.finding == Finding::Worse {
-        return Err(Error::Worse {
-            headlines: [verdict.headlines, verdict.warnings].concat(),
-            omitted,
-        });
-    }
-    if let Some(out) = &options.out {
-        files::replace(out, text.as_bytes())?;
-    }
-    Ok(Outcome {
+
+    let correction = recommendation.correction.iter();
+    let correction = correction.map(|text| format!("{text} This export has the measured ones."));
+    Ok(Draft {
         text,
         files,
         root,
         adjusted: effect.adjusted,
         omitted,
-        remarks: written.remarks,
-        is_remeasured: !is_verdict_valid,
-        verdict,
+        remarks: correction.chain(written.remarks).collect(),
+        stack: effect.stack,
+        is_as_recommended: effect.is_as_recommended && recommendation.parameters.is_empty(),
     })
 }
 

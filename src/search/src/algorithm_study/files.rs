@@ -8,7 +8,6 @@ use hms_results::markdown::plain;
 use hms_results::plots::{Format, Tone, draw_chart};
 
 use super::{Ranking, Searched, charts};
-use crate::genes::assignments;
 use crate::storage::tables::{FOR_IOHANALYZER, Frame, LEADERS};
 use crate::{EvolveError, REPORT, SearchPlan};
 
@@ -67,7 +66,7 @@ fn leaders(plan: &SearchPlan, searches: &[Searched], ranking: &Ranking) -> Frame
     let help = "The same on its search seeds, when it took the lead.";
     frame.numbers("search_loss", "", help, |row| Some(leader(row).loss));
     frame.texts("overrides", "Its changes, as a stack file has them.", |row| {
-        Some(assignments::render(&plan.space.overrides(&leader(row).changes)))
+        Some(plan.space.difference(&leader(row).changes).text())
     });
     frame
 }

@@ -8,7 +8,7 @@ use hms_settings::{Key, Setting};
 use hms_stack::{Configuration, Value};
 use hms_trial::settings::{self, Scope};
 
-use super::assignments::{self, Assignment};
+use super::difference::Difference;
 
 /// Where capacity is assumed, no change lets more attempts of one call reach a service than this,
 /// or than today. Three attempts at two tiers stay within it, and so do two at three.
@@ -30,20 +30,19 @@ pub(crate) fn adds_attempts(setting: &Setting) -> bool {
 pub(super) struct KnownAttempts(Arc<Mutex<BTreeMap<String, bool>>>);
 
 impl KnownAttempts {
-    /// Whether the baseline with these values exceeds [`ATTEMPTS_MAX`].
+    /// Whether the baseline with this difference exceeds [`ATTEMPTS_MAX`].
     pub(super) fn multiply_too_much(
         &self,
         scenario: &Scenario,
         baseline: &Configuration,
-        mut values: Vec<Assignment>,
+        difference: &Difference,
     ) -> bool {
-        values.retain(|(_, name, _)| {
-            name.starts_with("retry.") || *name == Key::BalancingRetryTarget.name()
-        });
+        let of_retries = difference
+            .only(|name| name.starts_with("retry.") || name == Key::BalancingRetryTarget.name());
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        *known.entry(assignments::render(&values)).or_insert_with(|| {
-            multiplies_too_much(scenario, baseline, &assignments::apply(baseline, values))
-        })
+        *known
+            .entry(of_retries.text())
+            .or_insert_with(|| multiplies_too_much(scenario, baseline, &of_retries.apply(baseline)))
     }
 }
 

@@ -7,8 +7,6 @@ use hms_settings::{Setting, Values};
 use hms_stack::Value;
 use hms_trial::settings::Scope;
 
-use super::assignments::Assignment;
-
 /// One setting in one scope.
 #[derive(Clone, Debug)]
 pub struct Gene {
@@ -31,7 +29,7 @@ pub struct Gene {
     pub(crate) weight: f64,
     /// The switches and choices that must change for it to act.
     pub(crate) needs: Vec<(&'static str, Value)>,
-    /// A further value that it sets in its scopes, whatever its own.
+    /// A further value that it brings along, whatever its own.
     pub(super) along: Option<(&'static str, Value)>,
     /// The scopes of its overrides: [`Gene::scope`], or the parts of it that the gene changes.
     pub(super) parts: Vec<Scope>,
@@ -92,18 +90,18 @@ impl Gene {
         if self.calls.is_empty() { &self.services } else { &self.calls }
     }
 
-    /// The overrides of a stack file that give the gene this value.
-    pub(crate) fn overrides(&self, value: Value) -> impl Iterator<Item = Assignment> {
+    /// The scopes in which it sets its values; `None` is the whole stack.
+    pub(super) fn scopes(&self) -> impl Iterator<Item = Option<&Scope>> {
+        self.parts.iter().map(Some).chain(self.scope.is_none().then_some(None))
+    }
+
+    /// The other values that it sets together with this one of its own.
+    pub(crate) fn brings(&self, value: Value) -> impl Iterator<Item = (&'static str, Value)> {
         let is_new = self.baseline.is_none();
         let switches = if is_new { self.setting.starts_without } else { &[] };
-        let whole_stack = self.scope.is_none().then_some(None);
-        self.parts.iter().cloned().map(Some).chain(whole_stack).flat_map(move |scope| {
-            let off = switches.iter().map(|name| (*name, Value::Switch(false)));
-            self.setting
-                .assignments(value)
-                .chain(off)
-                .chain(self.along)
-                .map(move |(name, value)| (scope.clone(), name, value))
-        })
+        let off = switches.iter().map(|name| (*name, Value::Switch(false)));
+        let implied =
+            self.setting.assignments(value).filter(|(name, _)| *name != self.setting.name);
+        implied.chain(off).chain(self.along)
     }
 }

@@ -11,12 +11,13 @@
 //! heartbeat of 123.456789 ms has no use, and configurations that are practically equal are
 //! measured only once.
 
-pub(crate) mod assignments;
 pub(crate) mod attempts;
 mod conflicts;
 pub(crate) mod dial;
+pub(crate) mod difference;
 mod gene;
 mod groups;
+mod overlaps;
 pub(crate) mod rules;
 pub(crate) mod space;
 pub(crate) mod traced;

@@ -3,26 +3,24 @@
 //! A genome is sparse: [`Changes`] holds only the [`Gene`]s that differ from the baseline, so that
 //! a candidate is a list that a person can apply.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use hms_inputs::Inputs;
 use hms_inputs::parameters::{number, value_of};
 use hms_machine::protocol::{Wire, operation_of};
-use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, ServiceId};
 use hms_scenario::model::{CallPolicy, Fixed, Operation, Scenario};
 use hms_settings::{Key, Level, Setting, System, Values};
 use hms_stack::{Configuration, Value};
 use hms_trial::settings::{self, Scope};
 
-use super::assignments::Assignment;
 use super::attempts::KnownAttempts;
 use super::dial::Dial;
+use super::difference::Difference;
 pub use super::gene::Gene;
 use super::workloads::Workload;
-use super::{assignments, attempts, groups, traced};
+use super::{attempts, groups, traced};
 
 /// The most services that the place of a change names. Its stack file has them all.
 pub(crate) const CALLEES_NAMED: usize = 4;
@@ -42,7 +40,7 @@ pub(crate) struct Space {
     /// The scenarios of a campaign, in all of which a candidate must be valid.
     pub(crate) others: Vec<Arc<Scenario>>,
     pub(super) baseline: Configuration,
-    calls: Vec<Call>,
+    pub(super) calls: Vec<Call>,
     attempts: KnownAttempts,
     /// Whether a candidate may execute more writes twice than the baseline.
     pub(crate) allows_duplicates: bool,
@@ -50,10 +48,10 @@ pub(crate) struct Space {
 
 /// A call of the scenario: of a load or a service, to one operation.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Call {
-    from: String,
-    to: usize,
-    operation: usize,
+pub(super) struct Call {
+    pub(super) from: String,
+    pub(super) to: usize,
+    pub(super) operation: usize,
     /// Whether it is not idempotent, or leads to a call that is not.
     is_write: bool,
 }
@@ -103,7 +101,12 @@ impl Space {
 
     /// A parameter for the whole stack, which may have no other value.
     pub(crate) fn stack_gene(&self, setting: &'static Setting) -> Gene {
-        let baseline = value_of(&self.baseline, setting.name);
+        // An override of all calls hides the parameter, and a new value replaces both.
+        let mut overrides = self.baseline.overrides.settings();
+        let of_all_calls =
+            overrides.find(|(scope, name, _)| **scope == Scope::ALL_CALLS && *name == setting.name);
+        let baseline =
+            of_all_calls.map(|(.., value)| value).or(value_of(&self.baseline, setting.name));
         Gene {
             scope: None,
             setting,
@@ -359,7 +362,7 @@ impl Space {
 
     /// The values that act on all calls of a gene, and are safe for its writes and its traces.
     fn values_on_calls(&self, gene: &Gene, scope: &Scope) -> Vec<Value> {
-        let with = |value| assignments::apply(&self.baseline, gene.overrides(value));
+        let with = |value| Difference::of(vec![(gene, value)]).apply(&self.baseline);
         let mut values = self.values(gene.setting, gene.baseline);
         if let Some(service) = gene.services.first() {
             values =
@@ -617,15 +620,15 @@ impl Space {
 
     /// The baseline with these changes.
     pub(crate) fn apply(&self, changes: &Changes) -> Configuration {
-        assignments::apply(&self.baseline, self.overrides(changes))
+        self.difference(changes).apply(&self.baseline)
     }
 
-    /// The changes as overrides of a stack file.
-    pub(crate) fn overrides(&self, changes: &Changes) -> Vec<Assignment> {
-        overrides_of(self.listed(changes))
+    /// All that these changes set.
+    pub(crate) fn difference(&self, changes: &Changes) -> Difference {
+        Difference::of(self.listed(changes))
     }
 
-    fn listed(&self, changes: &Changes) -> Vec<(&Gene, Value)> {
+    pub(super) fn listed(&self, changes: &Changes) -> Vec<(&Gene, Value)> {
         changes
             .iter()
             .map(|(at, value)| (&self.genes[*at], self.genes[*at].values[*value]))
@@ -708,7 +711,7 @@ impl Space {
             && self.attempts.multiply_too_much(
                 &self.scenario,
                 &self.baseline,
-                self.overrides(changes),
+                &self.difference(changes),
             )
     }
 
@@ -722,16 +725,6 @@ impl Space {
     fn scenarios(&self) -> impl Iterator<Item = &Arc<Scenario>> {
         [&self.scenario].into_iter().chain(&self.others)
     }
-}
-
-/// The overrides of some changes. One that lists its services comes first, the longest list before
-/// the others, so that a change of fewer places wins.
-pub(crate) fn overrides_of(mut changes: Vec<(&Gene, Value)>) -> Vec<Assignment> {
-    changes.shared_sort_by_key(|(gene, _)| {
-        let lists_services = !gene.only_callees().is_empty() || !gene.group().is_empty();
-        Reverse(lists_services.then_some(gene.extent().len()))
-    });
-    changes.into_iter().flat_map(|(gene, value)| gene.overrides(value)).collect()
 }
 
 /// The value that all these calls have; `None` if they differ.

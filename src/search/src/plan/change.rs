@@ -1,8 +1,8 @@
 //! One change of a result: in words, and as its folder keeps it.
 
 use hms_inputs::parameters::number;
-use hms_settings::Key;
-use hms_stack::Value;
+use hms_settings::{Key, Setting};
+use hms_stack::{Configuration, Value};
 use hms_study::units::time_text;
 use hms_trial::settings::Scope;
 use serde::{Deserialize, Serialize};
@@ -34,6 +34,32 @@ pub struct Change {
     pub share: f64,
     /// Why it helps, and what it would have done to the traced requests.
     pub evidence: Vec<String>,
+    /// The position of its gene.
+    pub(crate) position: usize,
+    /// The places of the other changes that win over it on some of its calls or services; `None` if
+    /// they do on all.
+    except: Option<Vec<String>>,
+    along: Vec<Along>,
+}
+
+/// A further value that a change brings along.
+#[derive(Clone, Debug)]
+struct Along {
+    setting: &'static Setting,
+    value: Value,
+    /// The places of the other changes that win over it.
+    except: Vec<String>,
+}
+
+/// A candidate in the three forms that a search gives it.
+#[derive(Clone, Debug)]
+pub struct Applied {
+    /// The configuration that is simulated.
+    pub stack: Configuration,
+    /// The changes that are printed, without shares and evidence.
+    pub changes: Vec<StoredChange>,
+    /// The text that follows `extends` in its stack file.
+    pub overrides: String,
 }
 
 /// A change of a stored result.
@@ -66,6 +92,9 @@ pub struct StoredChange {
     reads_only: bool,
     baseline: serde_json::Value,
     value: serde_json::Value,
+    /// The further values that it brings along, by the keys of their settings.
+    #[serde(skip_serializing_if = "serde_json::Map::is_empty")]
+    along: serde_json::Map<String, serde_json::Value>,
 }
 
 impl Gene {
@@ -125,11 +154,7 @@ impl Gene {
             Some(value) if self.scope.is_none() => {
                 hms_settings::value_text(self.setting.name, value)
             }
-            Some(Value::Duration(time)) => time_text(time.as_secs_f64()),
-            Some(Value::Integer(count)) => count.to_string(),
-            Some(Value::Real(share)) => format!("{:.0} %", 100.0 * share),
-            Some(Value::Switch(on)) => if on { "on" } else { "off" }.to_owned(),
-            Some(Value::Choice(name)) => name.replace('_', " "),
+            Some(value) => scoped_text(value),
         }
     }
 }
@@ -141,19 +166,31 @@ impl Change {
         let after = self.gene.text(Some(self.value));
         let sentence =
             format!("{}: {} {before} → {after}", self.gene.place(), self.gene.setting.label);
-        match (
-            self.gene.baseline,
-            self.gene.setting.switches_on.first().and_then(|name| Key::named(name)),
-        ) {
-            (None, Some(Key::OutlierEnabled)) => format!("{sentence} (turns outlier detection on)"),
-            (None, Some(Key::ActiveCheckEnabled)) => format!("{sentence} (turns health checks on)"),
-            _ => sentence,
+
+        let mut remarks = Vec::new();
+        match &self.except {
+            Some(places) => remarks.extend(except_for(places)),
+            None => remarks.push("other changes replace it everywhere".to_owned()),
         }
+        let switch = self.gene.setting.switches_on.first().and_then(|name| Key::named(name));
+        match (self.gene.baseline, switch) {
+            (None, Some(Key::OutlierEnabled)) => remarks.push("turns outlier detection on".into()),
+            (None, Some(Key::ActiveCheckEnabled)) => remarks.push("turns health checks on".into()),
+            _ => {}
+        }
+        for Along { setting, value, except } in &self.along {
+            let with = format!("with {} {}", setting.label, scoped_text(*value));
+            remarks
+                .push([with].into_iter().chain(except_for(except)).collect::<Vec<_>>().join(" "));
+        }
+        if remarks.is_empty() { sentence } else { format!("{sentence} ({})", remarks.join("; ")) }
     }
 
     /// What to write in the configuration of the user's own system, if the baseline stands for one.
     pub fn native(&self) -> Option<String> {
-        let line = self.gene.setting.native_line(self.value)?;
+        let own = self.gene.setting.native_line(self.value)?;
+        let along = self.along.iter().filter_map(|along| along.setting.native_line(along.value));
+        let line = [own].into_iter().chain(along).collect::<Vec<_>>().join("; ");
         Some(if self.gene.reads_only {
             format!("{line}, for requests that only read")
         } else {
@@ -175,6 +212,7 @@ impl Change {
 
     pub(crate) fn stored(&self) -> StoredChange {
         let gene = &self.gene;
+        let along = |along: &Along| (along.setting.name.to_owned(), as_json(along.value));
         StoredChange {
             evidence: self.evidence.clone(),
             place: gene.place(),
@@ -190,6 +228,7 @@ impl Change {
             reads_only: gene.reads_only,
             baseline: gene.baseline.map(as_json).unwrap_or_default(),
             value: as_json(self.value),
+            along: self.along.iter().map(along).collect(),
         }
     }
 }
@@ -219,13 +258,79 @@ impl StoredChange {
     }
 }
 
-/// A candidate's changes, without shares and evidence.
-pub(crate) fn stored_changes(plan: &SearchPlan, changes: &Changes) -> Vec<StoredChange> {
-    let stored = |(gene, value): (&usize, &usize)| {
-        let gene = plan.space.genes[*gene].clone();
-        Change { value: gene.values[*value], gene, share: 0.0, evidence: Vec::new() }.stored()
+impl SearchPlan {
+    /// Applies those of a candidate's changes that are valid together.
+    pub fn apply(&self, candidate: &Changes) -> Applied {
+        let changes = self.space.valid_part(candidate);
+        Applied {
+            stack: self.space.apply(&changes),
+            changes: stored_changes(self, &changes),
+            overrides: self.space.difference(&changes).text(),
+        }
+    }
+}
+
+/// A candidate's changes as its difference from the baseline has them, without shares and evidence.
+pub(crate) fn describe(plan: &SearchPlan, changes: &Changes) -> Vec<Change> {
+    let difference = plan.space.difference(changes);
+    let exceptions = |gene, assignment| {
+        let winners = plan.space.exceptions((changes, &difference), gene, assignment)?;
+        Some(winners.into_iter().map(Gene::place).collect())
     };
-    changes.iter().map(stored).collect()
+
+    let mut described = Vec::new();
+    for (&position, &value) in changes {
+        let gene = &plan.space.genes[position];
+        let value = gene.values[value];
+
+        let mut along = Vec::new();
+        for (name, value) in gene.brings(value) {
+            let setting = row_of(plan.inputs().stack(), name);
+            // Its switches are on already unless it was `off`, and that word tells of its own mechanism.
+            let is_implied = gene.setting.switches_on.contains(&name)
+                && (gene.baseline.is_some() || !setting.is_retry_condition());
+            if !is_implied && let Some(except) = exceptions(gene, (name, value)) {
+                along.push(Along { setting, value, except });
+            }
+        }
+
+        described.push(Change {
+            gene: gene.clone(),
+            value,
+            share: 0.0,
+            evidence: Vec::new(),
+            position,
+            except: exceptions(gene, (gene.setting.name, value)),
+            along,
+        });
+    }
+    described
+}
+
+/// The same as a folder keeps them.
+pub(crate) fn stored_changes(plan: &SearchPlan, changes: &Changes) -> Vec<StoredChange> {
+    describe(plan, changes).iter().map(Change::stored).collect()
+}
+
+/// A setting as the baseline's system has it, or else as HMS's own stack does.
+fn row_of(baseline: &Configuration, name: &str) -> &'static Setting {
+    let native = hms_settings::settings_of(baseline).into_iter().find(|row| row.name == name);
+    native.or(hms_settings::setting(name)).expect("every parameter has a row")
+}
+
+fn except_for(places: &[String]) -> Option<String> {
+    (!places.is_empty()).then(|| format!("except for {}", places.join(" and ")))
+}
+
+/// The value of an override for people to read.
+fn scoped_text(value: Value) -> String {
+    match value {
+        Value::Duration(time) => time_text(time.as_secs_f64()),
+        Value::Integer(count) => count.to_string(),
+        Value::Real(share) => format!("{:.0} %", 100.0 * share),
+        Value::Switch(on) => if on { "on" } else { "off" }.to_owned(),
+        Value::Choice(name) => name.replace('_', " "),
+    }
 }
 
 fn as_json(value: Value) -> serde_json::Value {

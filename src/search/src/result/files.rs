@@ -12,9 +12,8 @@ use super::charts::{self, Charts};
 use super::recommendation::{RECOMMENDATION_FILE, Stored};
 use super::summary::{SUMMARY, Summary};
 use super::verdict_tables;
-use crate::genes::assignments;
-use crate::genes::assignments::Assignment;
-use crate::genes::space::{Changes, overrides_of};
+use crate::genes::difference::Difference;
+use crate::genes::space::Changes;
 use crate::plan::SearchPlan;
 use crate::plan::budget::POINTS_MAX;
 use crate::rating::recovery::RECOVERY_FILE;
@@ -103,7 +102,7 @@ pub(crate) fn write_best_so_far(
     let text = stack_text(
         plan,
         "The best candidate so far. It is not confirmed on held-out seeds.",
-        &plan.space.overrides(changes),
+        &plan.space.difference(changes),
     );
     files::replace(&stack_path(folder, SO_FAR), text.as_bytes())
 }
@@ -113,10 +112,10 @@ pub(crate) fn write_best_so_far(
 pub(crate) fn write(
     folder: &Path,
     plan: &SearchPlan,
+    winner: &Changes,
     result: &SearchResult,
 ) -> Result<(), EvolveError> {
-    let overrides =
-        overrides_of(result.changes.iter().map(|change| (&change.gene, change.value)).collect());
+    let difference = plan.space.difference(winner);
 
     // A line break in the name of a service must not end the comment.
     let sentences = [result.all_warnings(), result.headlines(), vec![result.conclusion()]].concat();
@@ -125,16 +124,16 @@ pub(crate) fn write(
     let comment = lines.join("\n# ");
 
     // Without a confirmed gain, the recommendation is the baseline, and the winner is kept apart.
-    let recommended = if result.is_confirmed() { overrides.as_slice() } else { &[] };
+    let recommended = if result.is_confirmed() { &difference } else { &Difference::default() };
     files::replace(
         &stack_path(folder, RECOMMENDED),
         stack_text(plan, &comment, recommended).as_bytes(),
     )?;
     files::remove(&stack_path(folder, CANDIDATE))?;
-    if !result.is_confirmed() && !overrides.is_empty() {
+    if !result.is_confirmed() && !winner.is_empty() {
         files::replace(
             &stack_path(folder, CANDIDATE),
-            stack_text(plan, &comment, &overrides).as_bytes(),
+            stack_text(plan, &comment, &difference).as_bytes(),
         )?;
     }
     files::remove(&stack_path(folder, SO_FAR))?;
@@ -152,7 +151,7 @@ pub(crate) fn write(
     // After a pick, there can be fewer points than before.
     point_paths(folder).try_for_each(|path| files::remove(&path))?;
     for point in result.front.iter().filter(|point| result.front.len() > 1 || !point.chosen) {
-        let changes = plan.space.overrides(&plan.find(&point.changes).0);
+        let changes = plan.space.difference(&plan.find(&point.changes).0);
         let comment = format!("`hms evolve FOLDER --point {}` confirms this point.", point.point);
         let text = stack_text(plan, &comment, &changes);
         files::replace(&point_path(folder, point.point), text.as_bytes())?;
@@ -208,10 +207,10 @@ fn write_plots(folder: &Path, result: &SearchResult) -> Result<String, FileError
     Ok(lines)
 }
 
-/// A stack file in `best` with nothing but `extends` and these overrides.
-fn stack_text(plan: &SearchPlan, comment: &str, overrides: &[Assignment]) -> String {
+/// A stack file in `best` with nothing but `extends` and this difference.
+fn stack_text(plan: &SearchPlan, comment: &str, difference: &Difference) -> String {
     let extends = toml::Value::from(plan.extends.as_str());
-    let text = format!("# {comment}\nextends = {extends}\n\n{}", assignments::render(overrides));
+    let text = format!("# {comment}\nextends = {extends}\n\n{}", difference.text());
     format!("{}\n", text.trim_end())
 }
 

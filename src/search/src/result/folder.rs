@@ -11,8 +11,9 @@ use hms_trial::ObjectiveKind;
 use serde::Deserialize;
 
 use super::files::RESULT_FILE;
+pub use super::measured::check_stack_file;
 use super::recommendation::{Stored, Verdict};
-pub use crate::genes::assignments::with_overrides;
+pub use crate::genes::difference::with_overrides;
 use crate::goals::RELATIVE_UNIT;
 use crate::goals::objective::Objective;
 pub use crate::plan::change::StoredChange;
@@ -286,7 +287,10 @@ impl StoredResult {
         if findings.conditions.is_empty() {
             return Err(unreadable("it has no `conditions`".to_owned()));
         }
-        let (stored, inputs) = Stored::read(folder)?;
+        let (mut stored, inputs) = Stored::read(folder)?;
+        // The figures are worth showing even if the folder no longer has the measured values.
+        let correction = stored.restore_measured(folder).unwrap_or_default();
+        stored.verdict.warnings.extend(correction);
         if let Some(family) = &findings.family {
             findings.effort.earlier_verdicts = family.earlier_verdicts;
         }

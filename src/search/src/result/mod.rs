@@ -7,6 +7,7 @@ pub(crate) mod first_format;
 pub mod folder;
 pub(crate) mod inheritance;
 pub(crate) mod launch;
+mod measured;
 pub(crate) mod recommendation;
 pub(crate) mod sections;
 pub(crate) mod summarize;

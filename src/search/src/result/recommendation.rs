@@ -21,8 +21,7 @@ use serde::{Deserialize, Serialize};
 use super::files::RESULT_FILE;
 use crate::campaign::settings::HELD_OUT_SEEDS;
 use crate::campaign::{Frozen, SearchCampaign};
-use crate::genes::assignments;
-use crate::genes::assignments::Assignment;
+use crate::genes::difference::Difference;
 use crate::goals::evaluator::NamedScenario;
 use crate::goals::objective::Objective;
 use crate::plan::conditions::conditions_of;
@@ -56,7 +55,7 @@ pub(crate) struct Stored {
     baseline: String,
     /// The [`METHOD`] of the search; 0 if it is from before this was stored.
     #[serde(default)]
-    method: u32,
+    pub(super) method: u32,
     #[serde(default)]
     pub(crate) allows_duplicates: bool,
     /// See [`Criteria::second_replicas`].
@@ -107,6 +106,8 @@ pub struct Recommendation {
     pub verdict: Verdict,
     /// Whether that verdict comes from another model, and has to be measured again.
     pub is_outdated: bool,
+    /// The values that an earlier release wrote in place of the measured ones, as a sentence.
+    pub correction: Option<String>,
     /// Whether the user has allowed changes that execute more writes twice.
     pub allows_duplicates: bool,
     criteria: Criteria,
@@ -142,7 +143,7 @@ impl NoRecommendation {
 
 impl Stored {
     /// Collects the verdict, the recommended `changes` and the inputs of a search.
-    pub(crate) fn new(plan: &SearchPlan, result: &SearchResult, changes: &[Assignment]) -> Stored {
+    pub(crate) fn new(plan: &SearchPlan, result: &SearchResult, changes: &Difference) -> Stored {
         let inputs = plan.inputs();
         let files = inputs.files().iter().map(|file| (file.name.clone(), file.content.clone()));
         let mut objectives =
@@ -165,7 +166,7 @@ impl Stored {
                 headlines: result.headlines(),
                 conclusion: result.conclusion(),
             },
-            changes: assignments::render(changes),
+            changes: changes.text(),
             objective: objectives.next().expect("a search has an objective"),
             other_objectives: objectives.collect(),
             seed: plan.seed.0,
@@ -228,6 +229,7 @@ impl Recommendation {
             parameters: Vec::new(),
             verdict,
             is_outdated: false,
+            correction: None,
             allows_duplicates: false,
             campaign: None,
             held_out: None,
@@ -245,6 +247,7 @@ impl Recommendation {
     pub fn read(folder: &Path) -> Result<Recommendation, NoRecommendation> {
         NoRecommendation::check(folder)?;
         let (mut stored, inputs) = Stored::read(folder)?;
+        let correction = stored.restore_measured(folder)?;
         let campaign = stored.take_campaign(&inputs, folder)?;
         let objectives = [vec![stored.objective], stored.other_objectives].concat();
         let Stored { verdict, changes, allows_duplicates, .. } = stored;
@@ -287,6 +290,7 @@ impl Recommendation {
             under_stress: stored.under_stress,
             verdict,
             is_outdated: stored.method != METHOD,
+            correction,
             allows_duplicates,
             folder: Some(folder.to_owned()),
         })

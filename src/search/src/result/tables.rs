@@ -8,7 +8,6 @@ use hms_trial::ObjectiveKind;
 
 use super::columns as stated;
 use super::verdict_tables::INTERVAL_HELP;
-use crate::genes::assignments;
 use crate::genes::space::Changes;
 use crate::goals::figures::Figures;
 use crate::plan::SearchPlan;
@@ -237,6 +236,6 @@ fn add_candidates(
         let lines: Vec<String> = changes.map(|change| change.text).collect();
         Some(lines.join("\n"))
     });
-    let overrides = |row: usize| Some(assignments::render(&plan.space.overrides(rows[row].0)));
+    let overrides = |row: usize| Some(plan.space.difference(rows[row].0).text());
     frame.texts("overrides", "Its changes, as a stack file has them.", overrides);
 }

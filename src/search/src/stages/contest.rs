@@ -102,7 +102,7 @@ impl Run<'_> {
         let finalists =
             self.finalists.iter().map(|finalist| campaign.space.apply(&finalist.changes));
         let leaders = self.course.steps.iter().map(|step| campaign.space.apply(&step.leader));
-        let path = analyst.ablate(&result.changes)?;
+        let path = analyst.ablate(self.winner(), &result.changes)?;
         let analysis = Analysis {
             parts: analyst.parts()?,
             robustness: analyst.perturb(&path)?,

@@ -35,6 +35,20 @@ pub enum NoRecommendation {
         /// The conclusion of the search.
         conclusion: String,
     },
+    /// An earlier release wrote other values into the stack file than it had measured.
+    #[error(
+        "{}: {differences}\n  fix: `{command}` confirms the changes again and corrects the file. To \
+         use the file as it is, name it in place of the folder",
+        folder.display()
+    )]
+    Miswritten {
+        /// The folder.
+        folder: PathBuf,
+        /// The values that differ, as a sentence.
+        differences: String,
+        /// The command that writes the result again.
+        command: String,
+    },
     /// The folder is damaged, or from a version without export.
     #[error(
         "{}: {cause}\n  fix: repeat the search's `hms evolve` command with --fresh",

@@ -263,7 +263,9 @@ impl Individual {
 
 /// A change without its new value, which is the same for all changes of one setting.
 fn setting(change: &str) -> &str {
-    change.rsplit_once(" → ").map_or(change, |(setting, _)| setting)
+    // Places have arrows too, before the label and after the new value.
+    let label = change.find(": ").unwrap_or(0);
+    change[label..].find(" → ").map_or(change, |arrow| &change[..label + arrow])
 }
 
 /// A curve that leaves and arrives horizontally.

@@ -7,7 +7,8 @@
 use hms_study::outcomes::Stopped;
 
 use super::{Analyst, Gains, SEEDS_MAX, scaled};
-use crate::genes::{assignments, repair};
+use crate::genes::repair;
+use crate::genes::space::Changes;
 use crate::plan::change::{Change, Changed};
 
 /// A step on the path.
@@ -20,16 +21,20 @@ pub struct AblationStep {
 }
 
 impl Analyst<'_> {
-    /// Makes the changes in their order.
-    pub(crate) fn ablate(&self, changes: &[Change]) -> Result<Vec<AblationStep>, Stopped> {
+    /// Makes the changes of the winner in their order.
+    pub(crate) fn ablate(
+        &self,
+        winner: &Changes,
+        changes: &[Change],
+    ) -> Result<Vec<AblationStep>, Stopped> {
         (self.show)("what each change gains");
         let goals = &self.campaign.goals;
         let base = self.campaign.genes.base();
         let mut stacks = vec![base.clone()];
-        for count in 1..=changes.len() {
-            let so_far =
-                changes[..count].iter().flat_map(|change| change.gene.overrides(change.value));
-            stacks.push(repair(assignments::apply(base, so_far), base));
+        let mut so_far = Changes::new();
+        for change in changes {
+            so_far.insert(change.position, winner[&change.position]);
+            stacks.push(repair(self.campaign.space.apply(&so_far), base));
         }
         let rows = self.measure(&stacks, SEEDS_MAX)?;
         let start = goals.evaluate(&rows[0]).objectives;

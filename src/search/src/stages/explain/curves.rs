@@ -40,20 +40,21 @@ pub(crate) struct CurvePoint {
     pub(crate) objectives: Vec<Estimated>,
 }
 
-/// Measures them. `recommended` are the winner's changes with the positions of their genes, or none.
+/// Measures them. `recommended` are the winner's changes, or none.
 pub(crate) fn measure(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
     winner: &Changes,
-    recommended: &[(usize, Change)],
+    recommended: &[Change],
 ) -> Result<OnSearchSeeds, Stopped> {
     let plan = trials.plan;
     let seeds = plan.seeds.of_members();
     let calm = trials.readings(BASELINE, Condition::NoFaults).pop();
     let rule = plan.method.reference.map(|rule| (rule.label(), rule.changes(&plan.space, calm)));
     let rule = rule.filter(|(_, changes)| !changes.is_empty());
-    let curves =
-        Vec::from_iter(recommended.iter().map(|(gene, _)| along_range(trials, winner, *gene)));
+    let curves = Vec::from_iter(
+        recommended.iter().map(|change| along_range(trials, winner, change.position)),
+    );
 
     let mut stacks = vec![winner.clone()];
     stacks.extend(rule.iter().map(|(_, changes)| changes.clone()));

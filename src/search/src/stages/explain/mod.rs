@@ -17,7 +17,7 @@ use super::guard::Rejected;
 use super::verdict::Confirmation;
 use super::{Run, choice};
 use crate::genes::space::Changes;
-use crate::plan::change::{Change, stored_changes};
+use crate::plan::change::{Change, describe, stored_changes};
 use crate::plan::conditions::Condition;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::recovery::Recovery;
@@ -43,12 +43,11 @@ impl Run<'_> {
             next_steps.extend(plan.next_steps());
         }
 
-        let described = self.describe_winner(&held_out)?;
-        let recommended = if is_confirmed { &described[..] } else { &[] };
+        let changes = self.describe_winner(&held_out)?;
+        let recommended = if is_confirmed { &changes[..] } else { &[] };
         let on_search_seeds = self.trials.at(plan.sizes.search, |trials| {
             curves::measure(trials, &self.search.scoring, &self.finalists[0].changes, recommended)
         })?;
-        let changes: Vec<Change> = described.into_iter().map(|(_, change)| change).collect();
         self.explain_family(&mut confirmation)?;
 
         let second_answer = self.second_answer()?;
@@ -56,8 +55,8 @@ impl Run<'_> {
 
         // The winner differs from the chosen point only if the user has left changes out.
         let winner = &self.winner().clone();
-        let mut left_out = self.front[0].clone();
-        left_out.retain(|gene, _| !winner.contains_key(gene));
+        let mut left_out = describe(plan, &self.front[0]);
+        left_out.retain(|change| !winner.contains_key(&change.position));
 
         let folder = self.surroundings.folder;
         let scenario = plan.inputs().scenario();
@@ -84,7 +83,7 @@ impl Run<'_> {
             folder: folder.to_owned(),
             systems: systems_of(plan, &changes),
             changes,
-            left_out: stored_changes(plan, &left_out),
+            left_out: left_out.iter().map(Change::stored).collect(),
             dropped: self.dropped(),
             front,
             front_baseline: self.values(BASELINE).unwrap_or_default(),
@@ -122,23 +121,23 @@ impl Run<'_> {
         choice::cases_for_shares(&mut self.trials, &scoring, winner, &self.search.choice_seeds())
     }
 
-    /// The changes of the winner with the positions of their genes, the most important first.
-    fn describe_winner(&mut self, held_out: &[Seed]) -> Result<Vec<(usize, Change)>, Stopped> {
+    /// The changes of the winner, the most important first.
+    fn describe_winner(&mut self, held_out: &[Seed]) -> Result<Vec<Change>, Stopped> {
         let space = &self.plan.space;
         let gainful = self.gainful_cases()?;
         let scoring = self.scoring_of_gains();
         let winner = &self.finalists[0].changes;
         let shares = choice::shares(&mut self.trials, &scoring, winner, &gainful)?;
 
-        let mut changes = Vec::new();
-        for ((&at, &value), share) in winner.iter().zip(shares) {
-            let evidence =
-                evidence::of_change(&mut self.trials, space, (winner, at), [&gainful, held_out])?;
-            let gene = space.genes[at].clone();
-            changes.push((at, Change { value: gene.values[value], gene, share, evidence }));
+        let mut changes = describe(self.plan, winner);
+        for (change, share) in changes.iter_mut().zip(shares) {
+            let seeds = [&gainful[..], held_out];
+            change.share = share;
+            change.evidence =
+                evidence::of_change(&mut self.trials, space, (winner, change.position), seeds)?;
         }
 
-        changes.shared_sort_by(|(_, first), (_, second)| second.share.total_cmp(&first.share));
+        changes.shared_sort_by(|first, second| second.share.total_cmp(&first.share));
         Ok(changes)
     }
 
@@ -174,8 +173,9 @@ impl Run<'_> {
             let mut lost = rejected.guilty.clone();
             lost.retain(|gene, value| self.winner().get(gene) != Some(value));
 
-            let changes: Vec<String> =
-                stored_changes(self.plan, &lost).into_iter().map(|change| change.text).collect();
+            let mut changes = describe(self.plan, &rejected.changes);
+            changes.retain(|change| lost.contains_key(&change.position));
+            let changes: Vec<String> = changes.iter().map(Change::sentence).collect();
             if let Some(setback) = rejected.setbacks.first()
                 && !changes.is_empty()
             {
