@@ -11,7 +11,7 @@ use crate::error::BadInput;
 use crate::settings::names::Names;
 use crate::settings::targets::{self, Part, Readings, Target};
 use crate::settings::{
-    Call, Export, KnownOperation, Request, Scope, System, SystemSettings, Value,
+    Call, Export, KnownOperation, Request, Scope, Setting, System, SystemSettings, Value, value_in,
 };
 use crate::source::Source;
 
@@ -51,6 +51,7 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
     read(&Vec::from_iter(&edited), &mut after)?;
     let readings = Readings { before: &before, after: &after };
     targets::report(request, &targets, &readings, "gRPC", &mut export);
+    report_shared_policy(request, &readings, locate, &mut export);
     export.files = targets::changed_files(request, &sources, edited);
     if after.notes.iter().any(|note| note.text.contains("`maxAttempts` is missing")) {
         export.remark("gRPC rejects this config until every retry policy has `maxAttempts`.");
@@ -64,6 +65,29 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
         );
     }
     Ok(export)
+}
+
+/// A config has one balancing policy, so a new one is a side effect for its other services.
+fn report_shared_policy(
+    request: &Request<'_>,
+    readings: &Readings<'_>,
+    locate: impl Fn(&Call, &str) -> Result<Part<Site>, String>,
+    export: &mut Export,
+) {
+    let key = "balancing.choice";
+    if export.applied.iter().all(|setting| setting.key != key) {
+        return;
+    }
+
+    for part in request.calls.iter().filter_map(|call| locate(call, key).ok()) {
+        let [before, after] = [readings.before, readings.after]
+            .map(|found| value_in(&found.settings, &part.in_files, key));
+        let is_reported = value_in(&export.applied, &part.in_scenario, key).is_some();
+        if let Some(value) = after.filter(|_| after != before && !is_reported) {
+            let (key, value) = (key.to_owned(), value.clone());
+            export.applied.push(Setting { scope: part.in_scenario, key, value, place: None });
+        }
+    }
 }
 
 /// The callee of a target by its name in the files, so that the reader knows its errors' status.

@@ -207,3 +207,15 @@ fn a_callee_of_another_protocol_gets_no_entry() {
     let export = export(System::Grpc, &config(), &calls, &wanted);
     assert!(export.files.is_empty() && export.unsupported[0].reason.contains("not speak gRPC"));
 }
+
+#[test]
+fn a_new_balancing_policy_also_applies_to_the_other_services_of_its_config() {
+    let config = r#"{ "methodConfig": [{ "name": [{ "service": "shop.Cart" }, { "service": "shop.Ads" }] }] }"#;
+    let calls = [method("Cart", "Get"), method("Ads", "Get")];
+    let values = [("balancing.choice", choice("round_robin"))];
+    let of_cart = changes(&crate::settings::Scope::calls_to("Cart"), &values);
+    let export = export(System::Grpc, &[source("grpc.json", config)], &calls, &of_cart);
+    for call in &calls {
+        assert_values(&export.applied, &call.scope(), &values);
+    }
+}
