@@ -590,7 +590,8 @@ impl Space {
                     .map(|stack| settings::effective(&self.scenario, stack, &scope, name));
                 one == other
             };
-            let mut names = gene.setting.assignments(gene.values[0]).map(|(name, _)| name);
+            let mut names =
+                gene.brings(gene.values[0]).map(|(name, _)| name).chain([gene.setting.name]);
             !gene.calls.is_empty()
                 && names.all(|name| gene.calls.iter().all(|call| is_same(call, name)))
         };
