@@ -138,6 +138,15 @@ fn a_change_beside_a_kind_that_the_dump_lacks_is_judged_alone_and_the_kind_is_na
 }
 
 #[test]
+fn a_missing_kind_that_runs_no_replicas_hides_no_change_of_the_service_with_its_name() {
+    let secret = "---\napiVersion: bitnami.com/v1alpha1\nkind: SealedSecret\n\
+        metadata: {name: inn}\nspec: {template: {metadata: {name: inn}}}\n";
+    let changed = APPLIED.replace("initialDelaySeconds: 0", "periodSeconds: 9") + secret;
+    let found = review(&imported(DUMP), &changed);
+    assert_eq!(changes(&found), ["inn: probes.readiness_period_seconds 10 → 9"]);
+}
+
+#[test]
 fn the_first_autoscaler_is_new_if_kubectl_was_asked_for_all() {
     let is_scaler = |object: &Value| object["kind"] == "HorizontalPodAutoscaler";
     let scales_entry = |object: &Value| is_scaler(object) && object["metadata"]["name"] == "inn";

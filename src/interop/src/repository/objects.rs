@@ -1,7 +1,7 @@
 //! Kubernetes objects as they stand in a file, before any reader has judged them.
 
 use crate::document::{Document, Node};
-use crate::settings::WORKLOADS;
+use crate::settings::has_pods;
 use crate::source::Place;
 
 /// The objects of a file, also those in lists.
@@ -26,10 +26,6 @@ pub(super) fn namespace(object: Node<'_>) -> Option<&str> {
         .at(&["metadata", "namespace"])
         .and_then(Node::as_str)
         .filter(|name| !name.is_empty() && !name.contains("{{"))
-}
-
-pub(super) fn has_pods(kind: &str) -> bool {
-    WORKLOADS.iter().any(|(_, known)| *known == kind)
 }
 
 pub(super) fn is_workload(object: Node<'_>) -> bool {

@@ -3,10 +3,10 @@
 
 use hms_machine::sorted::{SortedMap, SortedSet};
 
-use super::objects::{has_pods, is_workload, kind, name, namespace, objects, scalars_below};
+use super::objects::{is_workload, kind, name, namespace, objects, scalars_below};
 use crate::document::{Data, Document, Node, mentions_key};
 use crate::error::BadInput;
-use crate::settings::{self, Scope, System, names};
+use crate::settings::{self, Scope, System, has_pods, names};
 use crate::source::{Source, UNCHOSEN};
 
 /// The kinds that lead traffic to a service.

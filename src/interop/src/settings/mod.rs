@@ -43,7 +43,7 @@ pub use self::export::{Call, Export, Request, Service, Unsupported, value_in};
 pub use self::fields::{Author, Field, Object};
 pub use self::kubernetes::Arrangement;
 use self::kubernetes::Manifests;
-pub(crate) use self::kubernetes::WORKLOADS;
+pub use self::kubernetes::has_pods;
 pub use self::kubernetes::listing::{Listing, resource};
 pub(crate) use self::links::is_main;
 pub use self::nginx::{check_included_folders, is_snippet as is_nginx_snippet};

@@ -172,9 +172,9 @@ impl Object {
         settings::resource(&self.group, self.identity().0)
     }
 
-    /// Whether it has a template of pods.
+    /// Whether it is a workload. A Job or a SealedSecret has a template too, but serves no requests.
     pub(crate) fn has_pods(&self) -> bool {
-        self.fields.iter().any(|field| field.path.starts_with("spec.template"))
+        hms_interop::settings::has_pods(self.identity().0)
     }
 
     pub(crate) fn is_about(&self, service: &str) -> bool {

@@ -110,19 +110,18 @@ impl Unlisted {
 
     /// Whether one of them is a workload of a service.
     pub(super) fn has_pods_of(&self, service: &str) -> bool {
-        self.has_field(service, "spec.template.") || self.has_field(service, "spec.workloadRef.")
+        self.about(service).any(Object::has_pods)
     }
 
     fn has_replicas_of(&self, service: &str) -> bool {
-        self.has_pods_of(service) || self.has_field(service, "spec.scaleTargetRef.")
+        let mut fields = self.about(service).flat_map(|object| &object.fields);
+        self.has_pods_of(service)
+            || fields.any(|field| field.path.starts_with("spec.scaleTargetRef."))
     }
 
-    /// Whether one of them is about a service, and has a field whose path begins so.
-    fn has_field(&self, service: &str, start: &str) -> bool {
-        self.old.iter().chain(&self.new).any(|(object, _)| {
-            object.is_about(service)
-                && object.fields.iter().any(|field| field.path.starts_with(start))
-        })
+    fn about(&self, service: &str) -> impl Iterator<Item = &Object> {
+        let objects = self.old.iter().chain(&self.new).map(|(object, _)| object);
+        objects.filter(move |object| object.is_about(service))
     }
 
     /// Removes the edits that may come from them.

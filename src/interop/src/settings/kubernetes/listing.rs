@@ -159,7 +159,7 @@ fn resources_behind(object: &Object<'_>) -> Vec<String> {
         Vec::from_iter(object.node.at(&["spec", "scaleTargetRef"]))
     };
     let kinds = references.into_iter().filter_map(|reference| peek(reference, "kind"));
-    let is_read = |kind: &&str| super::WORKLOADS.iter().any(|(_, known)| known == kind);
+    let is_read = |kind: &&str| super::has_pods(kind);
     kinds.filter(is_read).map(|kind| resource("", kind)).collect()
 }
 

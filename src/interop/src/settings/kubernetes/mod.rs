@@ -54,7 +54,7 @@ pub(super) use self::export::{Editor, export};
 pub(super) use self::namespaces::matching_hosts;
 pub use self::objects::Arrangement;
 pub(super) use self::objects::Object;
-pub(crate) use self::objects::WORKLOADS;
+pub use self::objects::has_pods;
 pub(super) use self::unused::report as report_unused;
 pub(super) use self::virtual_services::{HttpRoute, http_routes};
 pub(super) use self::workloads::{default_probes, quantity};

@@ -10,7 +10,7 @@ use crate::settings::routing::note;
 use crate::source::UNCHOSEN;
 
 /// The groups and kinds that run a number of equal pods.
-pub(crate) const WORKLOADS: [(&str, &str); 7] = [
+pub(super) const WORKLOADS: [(&str, &str); 7] = [
     ("", "ReplicationController"),
     ("apps", "Deployment"),
     ("apps", "ReplicaSet"),
@@ -19,6 +19,11 @@ pub(crate) const WORKLOADS: [(&str, &str); 7] = [
     ("argoproj.io", "Rollout"),
     ("extensions", "Deployment"),
 ];
+
+/// Whether objects of a kind run a number of equal pods.
+pub fn has_pods(kind: &str) -> bool {
+    WORKLOADS.iter().any(|(_, known)| *known == kind)
+}
 
 /// An object of the Kubernetes API.
 #[derive(Clone, Copy, Debug)]
