@@ -18,6 +18,7 @@ use super::cases::Cases;
 use super::judgement::{Impact, Occasion, Paired};
 use super::reach::Reach;
 use super::reading::{LONG_RUN, Reading};
+use super::sites::OVERLOAD;
 use super::size::Size;
 use super::table::{Stopped, Table};
 use crate::units::time_text;
@@ -30,9 +31,9 @@ const LONGEST_RUN: Duration = Duration::from_secs(3_600);
 const RECOVERY: Duration = Duration::from_secs(100);
 /// The seeds of grids with different `--seed` begin so far apart.
 const SEED_STRIDE: u64 = 100_000;
-/// So many seeds are looked through for a case that a surge can overload. An import draws one in
-/// about five.
-const OVERLOAD_SEEDS_MAX: u64 = 50;
+/// The search for the next case that a surge can overload ends after so many seeds. A site is only
+/// added where such cases are far more frequent.
+const OVERLOAD_SEEDS_MAX: u64 = 5_000;
 
 /// A grid with fewer events ends within seconds, so [`Grid::time_of`] spends no trial on timing it.
 const EVENTS_TIMED_MIN: f64 = 5e7;
@@ -470,8 +471,8 @@ impl<'a> Grid<'a> {
         let scenario = Arc::clone(self.inputs(Side(0), site)?.stated_scenario());
         while self.sites[site].seeds.len() < cases {
             let mut seed = Seed(self.next_added_seed);
-            if self.sites[site].fault == Fault::Episode(EpisodeKind::Overload) {
-                seed = self.next_overloaded_seed().unwrap_or(seed);
+            if self.sites[site].fault == OVERLOAD {
+                seed = self.next_overloaded_seed(OVERLOAD_SEEDS_MAX).unwrap_or(seed);
             }
             self.next_added_seed = seed.0.wrapping_add(1);
 
@@ -486,8 +487,8 @@ impl<'a> Grid<'a> {
 
     /// The next seed for an added site whose case a surge can overload. The surge follows from the
     /// capacity, so all sides meet the same one only if they have the same capacity in that case.
-    pub(super) fn next_overloaded_seed(&self) -> Option<Seed> {
-        let seeds = (0..OVERLOAD_SEEDS_MAX).map(|step| self.next_added_seed.wrapping_add(step));
+    pub(super) fn next_overloaded_seed(&self, tries: u64) -> Option<Seed> {
+        let seeds = (0..tries).map(|step| self.next_added_seed.wrapping_add(step));
         seeds.map(Seed).find(|seed| {
             let mut headrooms =
                 self.sides.iter().map(|side| side.stated_scenario().headroom(*seed));

@@ -37,6 +37,9 @@ const CASES_ADDED: usize = 2;
 const CASES_BROKEN_ROUTE: usize = 4;
 /// Near the capacity, chance decides much of a case's error rate.
 const CASES_OVERLOAD: usize = 6;
+pub(super) const OVERLOAD: Fault = Fault::Episode(EpisodeKind::Overload);
+/// An overload is tried if one of so many cases allows it. An import draws few workers in a third.
+const OVERLOAD_SEEDS_TRIED: u64 = 50;
 /// The length of a rare fault whose run is made longer: about the mean of a usual episode.
 const RARE_LENGTH: Duration = Duration::from_secs(15);
 /// The faults of a workload without requests. Each passes by itself, so a restart gains nothing.
@@ -111,6 +114,11 @@ impl<'g, 'a> Chooser<'g, 'a> {
 
         let is_large = self.grid.is_large();
         for (position, site) in self.grid.sites.iter_mut().enumerate() {
+            // Only an added site picks the cases in which both sides meet the same overload.
+            if site.fault == OVERLOAD {
+                continue;
+            }
+
             let is_touched = touches_at(self.touches, site).next().is_some();
             site.is_long = is_long(self.touches, site);
             let cases = match &site.service {
@@ -135,10 +143,11 @@ impl<'g, 'a> Chooser<'g, 'a> {
     fn add_rare_faults(&mut self) {
         let episodes = self.grid.episodes().clone();
         for kind in EpisodeKind::ALL.into_iter().filter(|kind| kind.is_rare()) {
-            if episodes.rate(kind) > 0.0 || !is_implied(kind, &episodes) {
-                continue;
-            }
-            if kind == EpisodeKind::Overload && self.grid.next_overloaded_seed().is_none() {
+            let is_wanted = match kind {
+                EpisodeKind::Overload => self.can_overload(&episodes),
+                _ => episodes.rate(kind) == 0.0 && is_implied(kind, &episodes),
+            };
+            if !is_wanted {
                 continue;
             }
             if !kind.has_service() {
@@ -155,6 +164,15 @@ impl<'g, 'a> Chooser<'g, 'a> {
                 }
             }
         }
+    }
+
+    /// Whether the model has surges, and cases whose capacity they can exceed.
+    fn can_overload(&self, episodes: &Episodes) -> bool {
+        let has_surges =
+            episodes.rate(EpisodeKind::Surge) + episodes.rate(EpisodeKind::Overload) > 0.0;
+        has_surges
+            && episodes.is_possible(EpisodeKind::Overload)
+            && self.grid.next_overloaded_seed(OVERLOAD_SEEDS_TRIED).is_some()
     }
 
     fn add_rare(&mut self, kind: EpisodeKind, service: Option<String>) {
@@ -240,7 +258,7 @@ impl<'g, 'a> Chooser<'g, 'a> {
     fn add(&mut self, site: Site) {
         let cases = match (site.fault, site.length) {
             (Fault::Episode(EpisodeKind::BrokenRoute), None) => CASES_BROKEN_ROUTE,
-            (Fault::Episode(EpisodeKind::Overload), None) => CASES_OVERLOAD,
+            (OVERLOAD, None) => CASES_OVERLOAD,
             _ => CASES_ADDED,
         };
         self.choice.first_cases.push((self.grid.add(site), cases));
@@ -269,10 +287,6 @@ impl<'g, 'a> Chooser<'g, 'a> {
 /// Whether a rare kind belongs to a model that does not list it: the same failure can happen
 /// elsewhere, so `episodes = { hang = 1 }` still means that nothing returns errors.
 fn is_implied(rare: EpisodeKind, episodes: &Episodes) -> bool {
-    if rare == EpisodeKind::Overload {
-        return episodes.is_possible(rare) && episodes.rate(EpisodeKind::Surge) > 0.0;
-    }
-
     // Older imports have errors only by chance.
     let column = |kind: EpisodeKind| match kind.failure() {
         Some(Failure::FailsByChance) => Some(Failure::Fails),
