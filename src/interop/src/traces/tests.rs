@@ -208,13 +208,14 @@ fn a_title_may_stand_above_the_header_and_counts_in_line_numbers() {
         for ending in ["\r\n", "\n"] {
             let file = format!("{title}{table}").replace("\r\n", ending);
             let mut spans = Spans::default();
-            read("t", file.as_bytes(), &mut spans).unwrap();
+            read("t.csv", file.as_bytes(), &mut spans).unwrap();
             assert_eq!(spans.list.len(), 2, "{file}");
 
             for gap in ["", ending] {
                 let damaged = format!("{file}{gap}soon;a;3;1;read;Server;db;1;{ending}");
-                let expected = format!("t:{}: the start", damaged.lines().count());
-                let message = rejection(damaged.as_bytes());
+                let expected = format!("t.csv:{}: the start", damaged.lines().count());
+                let message =
+                    read("t.csv", damaged.as_bytes(), &mut spans).unwrap_err().to_string();
                 assert!(message.starts_with(&expected), "{damaged}{message}");
             }
         }
