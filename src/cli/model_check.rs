@@ -6,11 +6,23 @@ use hms_lab::model_check::{Figure, ModelCheck, Row, Verdict};
 use hms_machine::Duration;
 use hms_machine::format::{counted, duration, percent, three_digits};
 
+use crate::output;
 use crate::style::{Style, paint};
 
 /// Help of `--sampling`.
 pub(crate) const SAMPLING_HELP: &str =
     "The share of all requests that were traced, such as 0.01. It corrects the rate";
+
+/// A line for each sign that the traces are damaged.
+pub(crate) fn warnings(check: &ModelCheck) -> String {
+    let mut text = String::new();
+    for note in &check.warnings {
+        let place = note.place.as_ref().map_or_else(String::new, |place| format!("{place}: "));
+        let warning = place + &note.text;
+        text += &format!("{} {}\n", paint(Style::Bad, "warning:"), output::visible(&warning));
+    }
+    text
+}
 
 /// The table of these rows, and the verdict.
 pub(crate) fn render<'a>(check: &'a ModelCheck, rows: impl Iterator<Item = &'a Row>) -> String {

@@ -196,6 +196,98 @@ fn doubtful_names_of_services_get_a_warning_without_details() {
 }
 
 #[test]
+fn a_check_warns_of_damaged_traces() {
+    let bench = with_spans(12);
+    hms(&bench, "import spans.csv --out my.toml").ok();
+    bench.write("later.csv", &spans(12, 20).replacen(",db,", ",DB,", 1));
+    let checked = hms(&bench, "check my.toml --against later.csv").stdout;
+    assert!(checked.starts_with("warning: ") && checked.contains("DB and db"), "{checked}");
+}
+
+#[test]
+fn only_a_file_with_the_name_of_a_table_may_have_a_title() {
+    let bench = Bench::new();
+    fs::create_dir(bench.path("in")).unwrap();
+    bench.write("in/notes.txt", &format!("The export begins so:\n{}and goes on.\n", spans(1, 20)));
+    let titled = gzip(&format!("[export] spans\n{}", spans(12, 20)));
+    fs::write(bench.path("in/spans.CSV.gz"), titled).unwrap();
+    let imported = hms(&bench, "import in --out my.toml --json").json();
+    assert_eq!(imported["services"].as_array().unwrap().len(), 2);
+
+    bench.write("sep.csv", &format!("sep=,\n{}", spans(12, 20).replace("start_ms", "when")));
+    hms(&bench, "import sep.csv --out other.toml").fails(2, &["no column for the start"]);
+}
+
+/// Calm traces of `api`, whose requests take a connection in a span of this name, and hold it for
+/// half of their time. The span's parent is the request, 1, or the query, 3.
+fn pooled_spans(name: &str, parent: u32, language: &str) -> Bench {
+    let mut table = "trace_id,span_id,parent_id,service,name,db.system,start_us,duration_us,\
+                     telemetry.sdk.language\n"
+        .to_owned();
+    for trace in 1..=50_u64 {
+        let asked = 1_700_000_000_000_000 + 200_007 * trace;
+        let (query, length) = if parent == 1 { (asked + 100, 10_000) } else { (asked, 10_100) };
+        table += &format!("{trace},1,,api,GET /item,,{asked},20100,{language}\n");
+        table += &format!("{trace},2,{parent},api,{name},postgresql,{asked},100,{language}\n");
+        table += &format!("{trace},3,1,api,SELECT,postgresql,{query},{length},{language}\n");
+    }
+    let bench = Bench::new();
+    bench.write("spans.csv", &table);
+    bench
+}
+
+/// The `workers` of the first service of a scenario.
+fn workers(scenario: &str) -> &str {
+    hms_scenario::value_of(scenario, "service[0].workers").unwrap()
+}
+
+#[test]
+fn a_query_that_takes_its_own_connection_is_a_call_and_shows_the_pool() {
+    let bench = pooled_spans("pg-pool.connect", 3, "nodejs");
+    let imported = hms(&bench, "import spans.csv --out my.toml --json").json();
+    assert_eq!(imported["services"], serde_json::json!(["api", "postgresql"]));
+    assert_eq!(workers(&read(&bench, "my.toml")), "20");
+}
+
+#[test]
+fn a_default_pool_lowers_the_stated_workers_of_one_process_only() {
+    let bench = pooled_spans("connect", 1, "python");
+    for (arguments, expected) in [("-w8, --threads=8", "64"), ("-w1, --threads=64", "30")] {
+        let deployment = format!(
+            "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: api}}\nspec:\n  template:\n    \
+             spec:\n      containers: [{{name: api, image: api, command: [gunicorn, {arguments}]}}]\n"
+        );
+        bench.write("api.yaml", &deployment);
+        hms(&bench, "import spans.csv api.yaml --out my.toml --force").ok();
+        assert_eq!(workers(&read(&bench, "my.toml")), expected);
+    }
+}
+
+#[test]
+fn a_stated_pool_of_connections_still_limits_changed_threads() {
+    let bench = pooled_spans("HikariDataSource.getConnection", 1, "java");
+    let write = |threads: u32| {
+        let properties = format!(
+            "spring.application.name=api\nserver.tomcat.threads.max={threads}\n\
+             spring.datasource.hikari.maximum-pool-size=25\n"
+        );
+        bench.write("application.properties", &properties);
+    };
+    write(200);
+    hms(&bench, "import spans.csv application.properties --out my.toml").ok();
+    assert_eq!(workers(&read(&bench, "my.toml")), "50");
+
+    for (threads, expected) in [(400, None), (100, None), (30, Some("workers 50 → 30"))] {
+        write(threads);
+        let review = hms(&bench, "review my.toml --with application.properties --json").stdout;
+        let review: Value = serde_json::from_str(&review).unwrap();
+        let changes = review["changes"].to_string();
+        assert_eq!(changes.contains("workers"), expected.is_some(), "{changes}");
+        assert!(changes.contains(expected.unwrap_or("queue")), "{changes}");
+    }
+}
+
+#[test]
 fn a_rate_that_the_traces_do_not_give_never_matches() {
     let bench = Bench::new();
     let span = |trace: u32| {

@@ -121,6 +121,7 @@ fn check_against_traces(arguments: &Arguments) -> Result<(), Failure> {
         object["plot"] = written.is_ok().then(|| plot.display().to_string()).into();
         output::print_json(&object)?;
     } else {
+        output::print(&model_check::warnings(&check))?;
         output::print(&model_check::render(&check, check.rows()))?;
     }
     written.map_err(|error| Failure::Failed(error.to_string()))?;

@@ -2,21 +2,20 @@
 //!
 //! OpenTelemetry's SDK for Node.js cuts each start to a whole millisecond, and keeps the exact
 //! duration. A call may so seem to begin up to 1 ms before the last one has ended. Calls that
-//! overlap by less cannot be told from a row, and are taken for one.
+//! would form a row if each began less than 1 ms later cannot be told from one, and are taken for it.
 
 use super::visits::Visit;
+use crate::traces::is_multiple;
 
 /// In ns.
 const MILLISECOND: u64 = 1_000_000;
-/// Nanoseconds since 1970 change by less than this when they pass through a floating-point number.
-const FLOAT_ERROR: u64 = 256;
 
 /// By how many ns a span with this start may have begun later.
 ///
 /// One start in a thousand of an exact clock is whole too. That does no harm, since the majority of
 /// the requests decides on the order of their calls.
 pub(super) fn uncertainty(start: u64) -> u64 {
-    if (start + FLOAT_ERROR) % MILLISECOND <= 2 * FLOAT_ERROR { MILLISECOND } else { 0 }
+    if is_multiple(start, MILLISECOND) { MILLISECOND } else { 0 }
 }
 
 /// Sorts the calls of a request by their offsets, after it has delayed each to the end of the one

@@ -70,7 +70,8 @@ pub(super) fn leases(requests: &Requests, names: &Spans) -> Vec<Lease> {
     all
 }
 
-/// Gives each query the connection that was taken last before it, or else that of the last query.
+/// Gives each query the connection that it takes itself, or else the one that was taken last before
+/// it, or else that of the last query.
 fn pair<'a>(
     request: u32,
     takes: &[&Span],
@@ -84,6 +85,8 @@ fn pair<'a>(
     };
     let mut leases: Vec<Lease> = takes.iter().map(lease).collect();
     let is_key_value = |span: &Span| names.exchange(span).is_key_value == Some(true);
+    let by_parent: SortedMap<_, usize> =
+        takes.iter().enumerate().map(|(index, take)| (take.parent, index)).collect();
 
     // The leases that have no query yet, the first that is still to come, and the last one used.
     let mut unused = Vec::new();
@@ -92,14 +95,18 @@ fn pair<'a>(
     for query in queries {
         let latest_start = query.start + uncertainty(query.start);
         while leases.get(next).is_some_and(|lease| lease.taken <= latest_start) {
-            unused.push(next);
+            if leases[next].returned == leases[next].taken {
+                unused.push(next);
+            }
             next += 1;
         }
 
         // A pool may test a connection with a query before it hands it out.
         let is_test = leases.get(next).is_some_and(|lease| lease.asked < query.start);
         let peer = names.exchange(query).peer;
-        let fresh = unused.pop_if(|take| is_key_value(takes[*take]) == is_key_value(query));
+        let own = by_parent.get(&query.id).copied();
+        let fresh =
+            own.or_else(|| unused.pop_if(|take| is_key_value(takes[*take]) == is_key_value(query)));
         let kept = last_used.filter(|(_, store)| *store == peer && !is_test);
         if let Some(used) = fresh.or(kept.map(|(lease, _)| lease)) {
             leases[used].returned = leases[used].returned.max(query.end());

@@ -232,9 +232,12 @@ impl<'a> Trace<'a> {
             let span = self.span(position);
             let children = self.children(position);
             let is_call = span.kind.is_outgoing() && !span.gets_connection();
-            if children.is_empty() && is_call && position != request.span {
+            let is_leaf = children.iter().all(|&(_, child)| {
+                self.span(child).gets_connection() && self.span(child).service == span.service
+            });
+            if is_leaf && is_call && position != request.span {
                 calls.push((Request::new(Origin::Leaf, position, position), Vec::new()));
-            } else if children.is_empty() {
+            } else if is_leaf {
                 request.writes_inside |= span.has_writing_statement();
             }
             let calls_before = calls.len();

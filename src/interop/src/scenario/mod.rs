@@ -25,6 +25,7 @@ use hms_machine::sort::SharedSort;
 use hms_machine::sorted::SortedSet;
 use thiserror::Error;
 
+pub use self::connections::POOL_SOURCE;
 use self::join::Joined;
 use self::plan::Plan;
 use self::write::Writer;
@@ -159,7 +160,7 @@ pub fn import(
     if let Ok(ample) = hms_scenario::parse(&draft, &|_| Err(String::new())) {
         ranges::widen(&mut plan, model, &joined, &ample.scenario);
     }
-    narrow::ranges(&mut plan, model, options, &settings.pools, &mut notes);
+    narrow::ranges(&mut plan, model, options, settings, &mut notes);
     let scenario = write(&plan, &mut notes);
     let direct = direct::callees(model, &settings.systems, &joined, &mut notes);
     let stack = stack::write(settings, &joined, &direct, &mut notes);

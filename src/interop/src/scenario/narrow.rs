@@ -11,8 +11,8 @@ use super::work::Work;
 use super::{Notes, Options, connections};
 use crate::model::{Model, QUOTA_PERIOD, Role, Service};
 use crate::note::{Note, NoteKind};
-use crate::settings::Pool;
 use crate::settings::names::Names;
+use crate::settings::{Pool, SystemSettings};
 use crate::traces::Runtime;
 use crate::usage::Usage;
 
@@ -105,7 +105,7 @@ pub(super) fn ranges(
     plan: &mut Plan<'_>,
     model: &Model,
     options: &Options,
-    pools: &[Pool],
+    settings: &SystemSettings,
     notes: &mut Notes,
 ) {
     set_peaks(&mut plan.peaks, model, &options.usage, notes);
@@ -113,8 +113,15 @@ pub(super) fn ranges(
     let busy_ends: Vec<u32> = plan.services.iter().map(|plan| plan.ranges.workers.low).collect();
     fit_runtimes(plan, model);
     set_worker_processes(plan, model, notes);
-    set_pools(plan, model, pools, notes);
-    connections::limit_workers(plan, model, &busy_ends, options.sampling, notes);
+    let processes = set_pools(plan, model, &settings.pools, notes);
+    let hikari = hikari_sizes(plan, model, settings, notes);
+    let known = |index: usize| connections::Known {
+        busy_end: busy_ends[index],
+        processes: processes[index],
+        hikari: hikari[index],
+    };
+    let known: Vec<_> = (0..model.services.len()).map(known).collect();
+    connections::limit_workers(plan, model, &known, options.sampling, notes);
 }
 
 fn set_peaks(peaks: &mut [Range<f64>], model: &Model, usage: &Usage, notes: &mut Notes) {
@@ -206,10 +213,17 @@ fn set_worker_processes(plan: &mut Plan<'_>, model: &Model, notes: &mut Notes) {
     notes.list(NoteKind::Measured, heading, &found);
 }
 
-fn set_pools(plan: &mut Plan<'_>, model: &Model, pools: &[Pool], notes: &mut Notes) {
+/// Returns the processes of each service whose workers it has set.
+fn set_pools(
+    plan: &mut Plan<'_>,
+    model: &Model,
+    pools: &[Pool],
+    notes: &mut Notes,
+) -> Vec<Option<u32>> {
     let names = Names::new(model.services.iter().map(|service| service.name.as_str()));
     let latencies = mean_latencies(model);
     let mut sized = SortedSet::new();
+    let mut processes = vec![None; model.services.len()];
     for pool in pools {
         let mut text = format!("{} of {}", counted(pool.workers as usize, "worker"), pool.server);
         let service = pool.names.iter().find_map(|name| find_service(name, plan, model, &names));
@@ -219,6 +233,7 @@ fn set_pools(plan: &mut Plan<'_>, model: &Model, pools: &[Pool], notes: &mut Not
             Some(index) => {
                 text += &format!(" in {}", model.services[index].name);
                 set_pool(&mut plan.services[index], pool, latencies[index])
+                    .map(|()| processes[index] = Some(pool.processes))
             }
         };
         let (kind, text) = match outcome {
@@ -227,6 +242,43 @@ fn set_pools(plan: &mut Plan<'_>, model: &Model, pools: &[Pool], notes: &mut Not
         };
         notes.push(Note { kind, text, place: Some(pool.place.clone()) });
     }
+    processes
+}
+
+/// The size that the files state for HikariCP's pool in each service.
+fn hikari_sizes(
+    plan: &Plan<'_>,
+    model: &Model,
+    settings: &SystemSettings,
+    notes: &mut Notes,
+) -> Vec<Option<u32>> {
+    let names = Names::new(model.services.iter().map(|service| service.name.as_str()));
+    let mut sizes = vec![None; model.services.len()];
+    for pool in &settings.hikari_pools {
+        let service = pool.names.iter().find_map(|name| find_service(name, plan, model, &names));
+        let has_spans = |index: usize| {
+            model.services[index].connection_pools.iter().any(connections::is_hikari)
+        };
+        let (kind, rest) = match service {
+            None => {
+                (NoteKind::Ignored, ", since the application has the name of no service".into())
+            }
+            Some(index) if sizes[index].is_some() => {
+                (NoteKind::Ignored, ", since another setting comes first".into())
+            }
+            Some(index) if !has_spans(index) => {
+                (NoteKind::Ignored, ", since no span shows how long requests hold one".into())
+            }
+            Some(index) => {
+                sizes[index] = Some(pool.connections);
+                (NoteKind::Read, format!(" in {}", model.services[index].name))
+            }
+        };
+        let text =
+            format!("{} of HikariCP{rest}", counted(pool.connections as usize, "connection"));
+        notes.push(Note { kind, text, place: Some(pool.place.clone()) });
+    }
+    sizes
 }
 
 /// The position of the service that has this name in the settings, or else in the traces.

@@ -78,7 +78,7 @@ pub fn read_arranged(
     wire::drop_ineffective(&model, &loads, &settings.systems, &mut joined, notes);
     let options = &Options::new(&scenario.name);
     let mut plan = Plan::new(&model, &joined, &settings.systems, options, notes);
-    narrow::ranges(&mut plan, &model, options, &settings.pools, notes);
+    narrow::ranges(&mut plan, &model, options, &settings, notes);
     let writer = Writer {
         model: &model,
         plan: &plan,

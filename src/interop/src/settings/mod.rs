@@ -47,7 +47,7 @@ pub use self::kubernetes::has_pods;
 pub use self::kubernetes::listing::{Listing, resource};
 pub(crate) use self::links::is_main;
 pub use self::nginx::{check_included_folders, is_snippet as is_nginx_snippet};
-pub use self::pools::Pool;
+pub use self::pools::{HikariPool, Pool};
 pub(crate) use self::spring::application_of;
 use self::unread::Unread;
 pub use self::unread::has_relevant_keys;
@@ -466,6 +466,8 @@ pub struct SystemSettings {
     pub services: Vec<DeclaredService>,
     /// The pools of workers that they state. Of two for one service, the first counts.
     pub pools: Vec<Pool>,
+    /// The pools of connections. Of several for one service, the first counts.
+    pub hikari_pools: Vec<HikariPool>,
     /// The services that routes lead to, whether or not a file declares them.
     pub routed: Vec<String>,
     /// The Services whose selector matches no workload.

@@ -14,6 +14,9 @@ use super::exchange::{Exchange, System};
 use super::runtime::Runtime;
 use crate::label::is_among;
 
+/// The library whose size Spring's properties state.
+pub(crate) const HIKARI: &str = "HikariCP";
+
 /// The size of a library's pool if the application sets none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct DefaultSize {
@@ -51,7 +54,7 @@ pub(crate) fn asks_pool(name: &str, runtime: Option<Runtime>) -> bool {
 pub(crate) fn default_size(name: &str, runtime: Option<Runtime>) -> Option<DefaultSize> {
     let (library, connections) = match name {
         "pg-pool.connect" => ("node-postgres", 10),
-        "HikariDataSource.getConnection" => ("HikariCP", 10),
+        "HikariDataSource.getConnection" => (HIKARI, 10),
         // It keeps 5, and opens 10 more under load.
         "connect" if runtime == Some(Runtime::SmallPool) => ("SQLAlchemy", 15),
         _ => return None,

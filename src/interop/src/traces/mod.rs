@@ -21,9 +21,10 @@ mod tests;
 use std::cell::Cell;
 use std::io::{self, BufRead, BufReader, Read};
 
-pub(crate) use self::connections::{DefaultSize, asks_pool, default_size};
+pub(crate) use self::connections::{DefaultSize, HIKARI, asks_pool, default_size};
 pub(crate) use self::effect::{Effect, is_reading_name};
 pub(crate) use self::exchange::{Address, Exchange, Recorder, Status, System, http_method};
+pub(crate) use self::rounding::is_multiple;
 pub(crate) use self::runtime::Runtime;
 pub(crate) use self::span::{Instance, Kind, Location, Outcome, Span, SpanKey, Symbol};
 pub use self::span::{SPANS_MAX, Spans};
@@ -82,8 +83,8 @@ impl Format {
     }
 }
 
-/// The format of a decompressed file that begins with these bytes, if it has traces.
-pub fn recognize(head: &[u8]) -> Option<Format> {
+/// The format of a decompressed file with this name and these first bytes, if it has traces.
+pub fn recognize(file: &str, head: &[u8]) -> Option<Format> {
     let head = &head[..head.len().min(HEAD_BYTES)];
     if let Some(framing) = protobuf::recognize(head) {
         return Some(Format::OtlpProtobuf(framing));
@@ -91,7 +92,13 @@ pub fn recognize(head: &[u8]) -> Option<Format> {
     let head = head.strip_prefix(BYTE_ORDER_MARK).unwrap_or(head);
     let text = String::from_utf8_lossy(head);
     let text = text.trim_start();
-    if text.starts_with(['{', '[']) { json::recognize(text) } else { table::recognize(head) }
+    if !text.starts_with(['{', '[']) {
+        return table::recognize(file, head);
+    }
+
+    // The title of a table may begin with a bracket too.
+    json::recognize(text)
+        .or_else(|| table::recognize(file, head).filter(|_| table::is_named_as_table(file)))
 }
 
 /// Adds the spans of a decompressed file, and returns its format.
@@ -110,7 +117,7 @@ fn read_stream(file: &str, input: &mut dyn Read, spans: &mut Spans) -> Result<Fo
         .take(HEAD_BYTES as u64)
         .read_to_end(&mut head)
         .map_err(|error| Flaw::unreadable(&error).at(file, None))?;
-    let Some(format) = recognize(&head) else {
+    let Some(format) = recognize(file, &head) else {
         let fix = "give OTLP (JSON or protobuf), Jaeger JSON, Zipkin v2 JSON, or a table of spans";
         return Err(Flaw::new("the file has no traces in a known format", fix).at(file, None));
     };

@@ -10,13 +10,18 @@ use super::span::Span;
 const STEP_MIN: u64 = 10_000_000;
 const STEP_MAX: u64 = 1_000_000_000_000_000_000;
 /// Nanoseconds since 1970 change by less than this when they pass through a floating-point number.
-const FLOAT_ERROR: u64 = 1_024;
+const FLOAT_ERROR: u64 = 256;
 /// Fewer spans or requests may have round starts by chance.
 const EVIDENCE_MIN: u64 = 10;
 
 /// Starts give a rate to within a tenth if they cover so many steps, of at most so many ns.
 const RATE_STEPS_MIN: u64 = 10;
 const RATE_STEP_MAX: u64 = 1_000_000_000;
+
+/// Whether a start is a multiple of a step, but for the error of a floating-point number.
+pub(crate) fn is_multiple(start: u64, step: u64) -> bool {
+    (start % step + FLOAT_ERROR) % step <= 2 * FLOAT_ERROR
+}
 
 /// How round the starts of a table are.
 #[derive(Clone, Copy, Debug)]
@@ -45,7 +50,7 @@ impl Default for Rounding {
 
 impl Rounding {
     pub(super) fn add(&mut self, span: &Span) {
-        while self.step >= STEP_MIN && (span.start + FLOAT_ERROR) % self.step > 2 * FLOAT_ERROR {
+        while self.step >= STEP_MIN && !is_multiple(span.start, self.step) {
             self.step /= 10;
         }
         self.first = self.first.min(span.start);
@@ -64,7 +69,7 @@ impl Rounding {
     /// Fails if the rounding has left no rate, or no durations.
     pub(super) fn check(&self) -> Result<(), Flaw> {
         let Some(step) = self.step() else { return Ok(()) };
-        let steps = (self.last - self.first + 2 * FLOAT_ERROR) / self.step;
+        let steps = (self.last - self.first).saturating_add(2 * FLOAT_ERROR) / self.step;
         let share_starts = self.roots >= EVIDENCE_MIN && self.roots > 2 * (steps + 1);
         let lost = if share_starts && (steps < RATE_STEPS_MIN || self.step > RATE_STEP_MAX) {
             "the rate of requests"

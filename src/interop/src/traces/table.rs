@@ -8,7 +8,7 @@
 //! and `end_time` or `duration_us` (or `_ns`, `_ms`). `name`, `kind`, `status`, `peer` and
 //! `namespace` are optional, and so are columns named after OpenTelemetry's attributes, such as
 //! `http.method` and `db.statement`. Decimal commas are rejected. A title, or a spreadsheet's
-//! `sep=,`, may stand above the header.
+//! `sep=,`, may stand above the header of a `.csv` or `.tsv` file.
 
 use std::cell::Cell;
 use std::io::{self, Read};
@@ -463,30 +463,23 @@ struct Layout {
 }
 
 impl Layout {
-    /// The header is the first line that names a trace id and a span id.
-    fn find(head: &[u8]) -> Option<Layout> {
+    /// The header is the first line that names a trace id and a span id. Only a file with the name
+    /// of a table may have a title, since notes and programs quote such lines too.
+    fn find(file: &str, head: &[u8]) -> Option<Layout> {
         let lines = head.split_inclusive(|byte| *byte == b'\n');
         let mut title_bytes = 0;
-        for (title_lines, line) in lines.clone().take(TITLE_LINES_MAX + 1).enumerate() {
+        for (title_lines, line) in lines.take(TITLE_LINES_MAX + 1).enumerate() {
             let text = String::from_utf8_lossy(line);
-            let is_first = head[..title_bytes].trim_ascii().is_empty();
             let delimiter = [b',', b';', b'\t'].into_iter().find(|delimiter| {
                 let header = Header::new(text.split(char::from(*delimiter)));
-                let has_ids = header.find(TRACE).is_some() && header.find(ID).is_some();
-
-                // Further down, such names may as well be the arguments of a function.
-                let begins_table = || {
-                    let mut rows = lines.clone().skip(title_lines + 1);
-                    let row = rows.find(|row| !row.trim_ascii().is_empty()).unwrap_or_default();
-                    header.find_time(START).is_some()
-                        && row.split(|byte| byte == delimiter).count() >= header.0.len()
-                        && !text.trim_end().ends_with([')', ':', '{'])
-                };
-                has_ids && (is_first || begins_table())
+                header.find(TRACE).is_some() && header.find(ID).is_some()
             });
             if let Some(delimiter) = delimiter {
                 let has_crlf = line.ends_with(b"\r\n");
                 return Some(Layout { delimiter, title_lines, title_bytes, has_crlf });
+            }
+            if !text.trim().is_empty() && !is_named_as_table(file) {
+                return None;
             }
             title_bytes += line.len();
         }
@@ -503,8 +496,14 @@ impl Layout {
     }
 }
 
-pub(super) fn recognize(head: &[u8]) -> Option<Format> {
-    Layout::find(head).map(|layout| Format::Csv { delimiter: layout.delimiter })
+/// Whether a name ends as in `spans.csv` or `spans.tsv.gz`.
+pub(super) fn is_named_as_table(file: &str) -> bool {
+    let mut endings = file.rsplit('.').skip_while(|ending| is_among(ending, "gz xz zst zstd"));
+    endings.next().is_some_and(|ending| is_among(ending, "csv tsv"))
+}
+
+pub(super) fn recognize(file: &str, head: &[u8]) -> Option<Format> {
+    Layout::find(file, head).map(|layout| Format::Csv { delimiter: layout.delimiter })
 }
 
 /// Reads a table that [`recognize`] has found in `head`, with which `input` begins.
@@ -515,7 +514,7 @@ pub(super) fn read_csv(
     pending: &Cell<usize>,
     spans: &mut Spans,
 ) -> Result<(), BadInput> {
-    let layout = Layout::find(head).expect("the table was recognized by its header");
+    let layout = Layout::find(file, head).expect("the table was recognized by its header");
     let unreadable = |error: io::Error| Flaw::unreadable(&error).at(file, None);
     input.read_exact(&mut vec![0; layout.title_bytes]).map_err(unreadable)?;
     let explain = |error: csv::Error| {

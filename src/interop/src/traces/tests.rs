@@ -118,7 +118,7 @@ fn settings_are_not_taken_for_traces() {
     for text in
         ["", "\n#\n#\nglobal\n", "{\"methodConfig\":[]}", "{\"tag\":\"traceId\"}", "a,b\n1,2"]
     {
-        assert_eq!(recognize(text.as_bytes()), None, "{text}");
+        assert_eq!(recognize("t", text.as_bytes()), None, "{text}");
     }
 }
 
@@ -226,7 +226,7 @@ fn a_title_may_stand_above_the_header_and_counts_in_line_numbers() {
 fn a_program_that_names_the_columns_is_no_table() {
     let program =
         "import log\ndef f(a, trace_id, span_id, start):\n  g(a, trace_id, span_id, start)";
-    assert_eq!(recognize(program.as_bytes()), None);
+    assert_eq!(recognize("t.py", program.as_bytes()), None);
 }
 
 #[test]

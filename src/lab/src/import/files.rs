@@ -292,7 +292,7 @@ impl Found {
     /// Reads an unpacked file.
     fn read_stream(&mut self, name: &str, input: &mut dyn Read) -> Result<(), BadInput> {
         let mut bytes = read_head(input).map_err(|error| unreadable(name, &error))?;
-        if traces::recognize(&bytes).is_some() {
+        if traces::recognize(name, &bytes).is_some() {
             let whole = BufReader::new(bytes.as_slice().chain(input));
             let format = traces::read(name, whole, &mut self.spans)?;
             self.traces.push((name.to_owned(), format.name()));
@@ -346,7 +346,7 @@ fn overrides(file: &Path, chart: &Path) -> bool {
         .filter(|defaults| defaults.text.contains(':'));
     read_values(file).zip(defaults).is_some_and(|(values, defaults)| {
         let head = &values.text.as_bytes()[..values.text.len().min(HEAD_BYTES)];
-        traces::recognize(head).is_none()
+        traces::recognize(&values.name, head).is_none()
             && !usage::recognize(&values)
             && helm::overrides(&values, &defaults)
     })

@@ -37,7 +37,7 @@ pub(super) fn read(name: &str, mut file: &File, spans: &mut Spans) -> Result<usi
     let fields: Vec<&Field> = stored.iter_values().collect();
     let names: Vec<&str> =
         fields.iter().map(|field| column_name(stated.get(&field.name).unwrap_or(field))).collect();
-    if traces::recognize(names.join(",").as_bytes()).is_none() {
+    if traces::recognize(name, names.join(",").as_bytes()).is_none() {
         return Ok(0);
     }
     let table = SpanTable::new(name, &names)?;

@@ -21,6 +21,7 @@ mod simulated;
 use hms_inputs::Inputs;
 use hms_interop::error::BadInput;
 use hms_interop::model::Model;
+use hms_interop::note::{Note, NoteKind};
 use hms_interop::scenario::BadOption;
 use hms_interop::settings::names::Names;
 use hms_machine::Duration;
@@ -108,6 +109,8 @@ pub struct ModelCheck {
     pub calls: Vec<CallRow>,
     /// The number of seeds that were simulated.
     pub runs: u64,
+    /// The signs that the traces are damaged.
+    pub warnings: Vec<Note>,
 }
 
 /// Why there is no comparison.
@@ -258,5 +261,11 @@ pub(crate) fn compare(
         services,
         calls: calls::compare(scenario, &simulated.loads, model, &names),
         runs: simulated.runs,
+        warnings: model
+            .notes
+            .iter()
+            .filter(|note| note.kind == NoteKind::Warning)
+            .cloned()
+            .collect(),
     })
 }

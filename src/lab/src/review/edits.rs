@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use hms_inputs::{InputError, Inputs, Texts};
+use hms_interop::scenario::POOL_SOURCE;
 use hms_interop::source::Place;
 use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_scenario::{apply_overrides, value_of};
@@ -197,6 +198,11 @@ pub(super) fn of_scenario(model: &Inputs, old: &Lock, new: &Lock) -> Vec<Edit> {
             }
             let path = format!("{table}.{key}");
             let in_model = value_of(model.scenario_text(), &path);
+            let limited = match key.as_str() {
+                "workers" => limited_workers(model.scenario_text(), &path, before, after),
+                _ => None,
+            };
+            let after = limited.as_deref().or(after);
             if in_model == after {
                 continue;
             }
@@ -223,6 +229,38 @@ pub(super) fn of_scenario(model: &Inputs, old: &Lock, new: &Lock) -> Vec<Edit> {
     edits
 }
 
+/// The workers at `path` after the files have changed theirs, if they may not rise above the
+/// model's: a pool of connections has set those, or the files now have fewer than before.
+fn limited_workers(
+    text: &str,
+    path: &str,
+    before: Option<&str>,
+    after: Option<&str>,
+) -> Option<String> {
+    let number = |text: &str| text.trim().parse::<u32>().ok();
+    let after = number(after?)?;
+    let is_pooled = line_with(text, path).is_some_and(|line| line.contains(POOL_SOURCE));
+    let are_fewer = before.and_then(number).is_some_and(|before| after < before);
+    if !is_pooled && !are_fewer {
+        return None;
+    }
+
+    let in_model = value_of(text, path)?;
+    let ends = in_model.trim_matches(['[', ']']);
+    let (low, high) = ends.split_once(',').unwrap_or((ends, ends));
+    let low = number(low)?;
+    if after >= number(high)? {
+        Some(in_model.to_owned())
+    } else {
+        (after > low).then(|| format!("[{low}, {after}]"))
+    }
+}
+
+/// The line of a scenario that states the value at `path`, with its comment.
+fn line_with<'a>(text: &'a str, path: &str) -> Option<&'a str> {
+    text.lines().nth(hms_scenario::line_of(text, path)? - 1)
+}
+
 /// An import takes the checks of pods without probes to only connect, as the probe of an export
 /// would. Where the files now have a probe that sends a request, its edit takes that back.
 pub(super) fn drop_inferred_health(model: &Inputs, new: &Lock, edits: &mut [Edit]) {
@@ -237,7 +275,7 @@ pub(super) fn drop_inferred_health(model: &Inputs, new: &Lock, edits: &mut [Edit
         };
 
         let path = format!("service[{index}].health");
-        let line = hms_scenario::line_of(text, &path).and_then(|line| text.lines().nth(line - 1));
+        let line = line_with(text, &path);
         let is_inferred = line.is_some_and(|line| line.contains("\"connect\"  # inferred"));
         let still_connects = new.services.get(name).is_some_and(|keys| keys.contains_key("health"))
             || new.pods.get(name).is_some_and(|pods| pods.new_probe_only_connects);

@@ -21,7 +21,7 @@ pub(super) fn read_pools(
         let Some(workload) = running else { continue };
         let container = workload.container(documents);
         let variables = variables(container, workload.namespace.as_deref(), &maps);
-        found.pools.extend(pools::read_container(service, container, &variables, &mut found.notes));
+        pools::read_container(service, container, &variables, found);
     }
 }
 

@@ -5,10 +5,10 @@
 
 use hms_machine::sorted::SortedMap;
 
-use super::spring::{THREADS, plain, tomcat};
-use super::{Found, Pool, Stated, count, record};
+use super::spring::{HIKARI, THREADS, plain, record_hikari, tomcat};
+use super::{Found, Stated, count, record};
 use crate::document::Node;
-use crate::note::Note;
+use crate::settings::SystemSettings;
 
 const ASYNCHRONOUS: &str = "each asynchronous worker serves many requests";
 const IN_FILE: &str = "the server's configuration file may change it";
@@ -19,13 +19,13 @@ struct Container {
     words: Vec<Stated>,
 }
 
-/// The pool of a service's main container, which has these variables.
+/// Adds the pools of a service's main container, which has these variables.
 pub(in crate::settings) fn read(
     service: &str,
     node: Node<'_>,
     variables: &[(String, Node<'_>)],
-    notes: &mut Vec<Note>,
-) -> Option<Pool> {
+    found: &mut SystemSettings,
+) {
     let stated = |node: Node<'_>| Stated {
         text: node.as_str().unwrap_or_default().to_owned(),
         place: node.place(),
@@ -37,8 +37,9 @@ pub(in crate::settings) fn read(
         container.words.extend(split(&item));
     }
     let servers = [gunicorn, uwsgi, puma, spring, php_fpm, unnamed];
-    let found = servers.iter().find_map(|server| server(&container).transpose()).transpose();
-    record(found, vec![service.to_owned()], notes)
+    let pool = servers.iter().find_map(|server| server(&container).transpose()).transpose();
+    found.pools.extend(record(pool, vec![service.to_owned()], &mut found.notes));
+    record_hikari(spring_properties(&container).remove(HIKARI), vec![service.to_owned()], found);
 }
 
 fn split(line: &Stated) -> impl Iterator<Item = Stated> {
@@ -106,15 +107,15 @@ fn gunicorn(container: &Container) -> Found {
     }
     let processes = processes.or(container.variable(&["WEB_CONCURRENCY"]));
     let Some(first) = processes.as_ref().or(threads.as_ref()) else { return Ok(None) };
-    let workers = count(processes.as_ref(), 1)?.saturating_mul(count(threads.as_ref(), 1)?);
+    let processes = count(processes.as_ref(), 1)?;
+    let threads = count(threads.as_ref(), 1)?;
     let mut queue = count(option(&["--backlog"]).as_ref(), 2_048)?;
     // A process with threads accepts connections before a thread is free.
-    if count(threads.as_ref(), 1)? > 1 || class.is_some_and(|class| class.text == "gthread") {
+    if threads > 1 || class.is_some_and(|class| class.text == "gthread") {
         let each = count(option(&["--worker-connections"]).as_ref(), 1_000)?;
-        let accepted = each.saturating_mul(count(processes.as_ref(), 1)?);
-        queue = queue.saturating_add(accepted.saturating_sub(workers));
+        queue = queue.saturating_add(each.saturating_sub(threads).saturating_mul(processes));
     }
-    first.pool("gunicorn", workers, Some(queue))
+    first.pool("gunicorn", processes, threads, Some(queue))
 }
 
 fn uwsgi(container: &Container) -> Found {
@@ -136,8 +137,9 @@ fn uwsgi(container: &Container) -> Found {
     if has_file && (processes.is_none() || threads.is_none()) {
         return Err(first.unknown(IN_FILE));
     }
-    let workers = count(processes.as_ref(), 1)?.saturating_mul(count(threads.as_ref(), 1)?);
-    first.pool("uWSGI", workers, Some(count(option(&["--listen", "-l"]).as_ref(), 100)?))
+    let processes = count(processes.as_ref(), 1)?;
+    let threads = count(threads.as_ref(), 1)?;
+    first.pool("uWSGI", processes, threads, Some(count(option(&["--listen", "-l"]).as_ref(), 100)?))
 }
 
 fn puma(container: &Container) -> Found {
@@ -152,10 +154,10 @@ fn puma(container: &Container) -> Found {
     let processes = option(&["--workers", "-w"]).or(container.variable(&["WEB_CONCURRENCY"]));
     // Without worker processes, the main one serves.
     let processes = count(processes.as_ref(), 0)?.max(1);
-    most.pool("Puma", processes.saturating_mul(count(Some(&most), 0)?), None)
+    most.pool("Puma", processes, count(Some(&most), 0)?, None)
 }
 
-fn spring(container: &Container) -> Found {
+fn spring_properties(container: &Container) -> SortedMap<String, Stated> {
     // A later source wins: the environment, the JVM's options, the arguments.
     let variables = container.variables.iter();
     let mut properties =
@@ -168,6 +170,11 @@ fn spring(container: &Container) -> Found {
             properties.insert(plain(key), container.expand(value, &word));
         }
     }
+    properties
+}
+
+fn spring(container: &Container) -> Found {
+    let properties = spring_properties(container);
     // The application's own file may state the threads, so their default does not hold here.
     if !THREADS.iter().any(|key| properties.contains_key(*key)) {
         return Ok(None);
@@ -178,7 +185,7 @@ fn spring(container: &Container) -> Found {
 fn php_fpm(container: &Container) -> Found {
     let found = container.variables.iter().find(|(name, _)| name.ends_with("PM_MAX_CHILDREN"));
     let Some((_, children)) = found else { return Ok(None) };
-    children.pool("PHP-FPM", count(Some(children), 0)?, None)
+    children.pool("PHP-FPM", count(Some(children), 0)?, 1, None)
 }
 
 /// Uvicorn and Node.js take their processes from this variable too.

@@ -13,6 +13,8 @@
 //!
 //! Asynchronous workers, virtual threads, and a pool that is too small for the traces are listed as
 //! ignored.
+//!
+//! Spring's `spring.datasource.hikari.maximum-pool-size` gives the size of a pool of connections.
 
 mod container;
 mod spring;
@@ -36,9 +38,22 @@ pub struct Pool {
     pub server: &'static str,
     /// Requests that it serves at once.
     pub workers: u32,
+    /// The processes that share these workers.
+    pub processes: u32,
     /// Requests that may wait, if the server's settings bound them.
     pub queue: Option<u32>,
     /// The line that states the workers.
+    pub place: Place,
+}
+
+/// The size of HikariCP's pool of connections in each replica of a service.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HikariPool {
+    /// Names that the service may have; the likeliest first.
+    pub names: Vec<String>,
+    /// The most connections that it opens.
+    pub connections: u32,
+    /// The line that states them.
     pub place: Place,
 }
 
@@ -64,12 +79,26 @@ impl Stated {
         Unknown { reason, place: self.place.clone() }
     }
 
-    fn pool(&self, server: &'static str, workers: u32, queue: Option<u32>) -> Found {
+    fn pool(
+        &self,
+        server: &'static str,
+        processes: u32,
+        threads: u32,
+        queue: Option<u32>,
+    ) -> Found {
+        let workers = processes.saturating_mul(threads);
         if !(1..=SIZE_MAX).contains(&workers) {
             return Err(self.unknown("it sets no limit"));
         }
         let queue = queue.map(|queue| queue.min(SIZE_MAX));
-        Ok(Some(Pool { names: Vec::new(), server, workers, queue, place: self.place.clone() }))
+        Ok(Some(Pool {
+            names: Vec::new(),
+            server,
+            workers,
+            processes,
+            queue,
+            place: self.place.clone(),
+        }))
     }
 }
 

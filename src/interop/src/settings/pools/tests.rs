@@ -78,6 +78,16 @@ fn a_size_that_the_container_does_not_settle_is_left_open_with_the_reason() {
 }
 
 #[test]
+fn the_size_of_hikaris_pool_is_read_without_tomcats() {
+    let yaml = "spring:\n  application.name: cart\n  datasource:\n    url: jdbc:mysql://db/cart\n    \
+        hikari:\n      maximumPoolSize: 30\n";
+    let variable = container("", "SPRING_DATASOURCE_HIKARI_MAXIMUMPOOLSIZE: '30'");
+    for found in [read(&[("application.yml", yaml)]), variable] {
+        assert_eq!((found.hikari_pools[0].connections, found.pools.len()), (30, 0));
+    }
+}
+
+#[test]
 fn tomcat_queues_its_open_connections_and_then_its_backlog() {
     let yaml = "spring.application.name: cart\nserver:\n  tomcat:\n    threads:\n      \
         max: ${THREADS:20}\n    maxConnections: 50\n    accept-count: 7\n";

@@ -71,6 +71,7 @@ impl Property {
             || self.is(&["spring", "application", "name"])
             || self.path.iter().take(2).eq(["server", "tomcat"])
             || self.is(&["spring", "threads", "virtual", "enabled"])
+            || self.is(&["spring", "datasource", "hikari", "maximumpoolsize"])
             || self.names_profile()
             || is_of_calls(&self.path.concat())
             || self.value.contains("://")
