@@ -268,8 +268,14 @@ fn the_metrics_of_a_stored_run_are_those_of_its_inputs_today_and_say_so() {
     for bench in releases("run") {
         bench.hms(&["run", "run/scenario.toml", "--stack", "run/stack.toml", "--out", "new"]).ok();
         let differs = bench.hms(&["replay", "run"]).code != Some(0);
-        // The first second ends before the first stored hash.
-        for (at, is_recomputed) in [("12s", differs), ("1s", true)] {
+        let [stored, today]: [serde_json::Value; 2] = ["run", "new"].map(|run| {
+            serde_json::from_slice(&fs::read(bench.path(run).join("manifest.json")).unwrap())
+                .unwrap()
+        });
+        let end = format!("{}ns", stored["simulated_ns"]);
+        // The first second ends before the first stored hash, so only the manifest can tell.
+        let is_other = ["hms_version", "run_id"].iter().any(|key| stored[key] != today[key]);
+        for (at, is_recomputed) in [(end.as_str(), differs), ("1s", is_other)] {
             let [old, new] = ["run", "new"].map(|run| {
                 bench.hms(&["metrics", run, "hms_calls_total", "--at", at, "--json", "--quiet"])
             });
