@@ -10,7 +10,7 @@ const CONNECTIONS: &[&str] = &["connections.enabled"];
 const PER_PROXY: &str =
     "Each proxy counts this limit for itself, so check it again when their number changes.";
 const MAXCONN: &str = "Each proxy counts maxconn for itself, so check it again when their number \
-    changes. It needs a `timeout queue` as long as users wait, which `hms export` adds if you have none.";
+    changes. Without a `timeout queue`, a waiting request fails after `timeout connect`.";
 const PER_SIDECAR: &str = "Each sidecar and gateway pod counts this limit for itself, also that \
     of the callee, so check it again when the number of pods changes.";
 

@@ -26,7 +26,7 @@ use std::sync::{Arc, LazyLock};
 use hms_machine::ServiceId;
 use hms_machine::sorted::SortedSet;
 use hms_scenario::model::{Scenario, Service};
-use hms_stack::overrides::{CallNames, REPLICAS, Resolved, SCENARIO_SETTINGS, Settings};
+use hms_stack::overrides::{CallNames, REPLICAS, Resolved, SCENARIO_SETTINGS};
 use hms_stack::{Configuration, Tunable, Value, document};
 
 use crate::literal::literal;
@@ -102,22 +102,6 @@ fn is_uniform(scenario: &Scenario, stack: &Configuration) -> bool {
         && stack.systems.is_empty()
         && !stack.retry.unavailable
         && scenario.loads.iter().all(|load| load.gateways != Some(0))
-}
-
-/// The `[[override]]` tables of some settings: one for each scope, in the order in which the scopes
-/// first occur.
-pub fn render_overrides(settings: &[(Scope, &'static str, Value)]) -> String {
-    let mut tables: Vec<Override> = Vec::new();
-    for (scope, name, value) in settings {
-        match tables.iter_mut().find(|table| table.scope == *scope) {
-            Some(table) => _ = table.settings.insert(name, *value),
-            None => tables.push(Override {
-                scope: scope.clone(),
-                settings: Settings::from([(*name, *value)]),
-            }),
-        }
-    }
-    render_tables(&tables)
 }
 
 /// The text of `[[override]]` tables in their order, with an empty line between them.
