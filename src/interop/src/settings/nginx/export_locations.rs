@@ -467,7 +467,7 @@ impl Locations<'_> {
             );
         }
         for copy in self.copies(route) {
-            self.all.check_inheritance(copy)?;
+            self.all.check_inheritance(copy, path)?;
             if outer.matches(path) == Some(false) || self.all.is_redirected_to(copy, path) {
                 return Err("its requests get there under another path".into());
             }

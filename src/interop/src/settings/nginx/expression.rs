@@ -58,6 +58,11 @@ impl Expression {
     }
 }
 
+/// As [`Expression::is_found`], for the expression of a `rewrite`.
+pub(super) fn is_found(text: &str, template: &str) -> Option<bool> {
+    Expression::parse(text, false)?.is_found(template)
+}
+
 struct Parser<'a> {
     rest: &'a str,
     ignores_case: bool,
@@ -329,7 +334,6 @@ mod tests {
 
     #[test]
     fn what_is_not_understood_is_undecided() {
-        let is_found = |text, path| Expression::parse(text, false)?.is_found(path);
         for text in [r"/(a)\1", "/a++", "(?>/a)", "/[[:alpha:]]", "/(a", "/a)", "/(?!b)", "/ä"] {
             assert_eq!(is_found(text, "/aa"), None, "{text}");
         }

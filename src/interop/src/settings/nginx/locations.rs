@@ -8,7 +8,7 @@
 use hms_machine::sort::SharedSort;
 use hms_machine::sorted::SortedSet;
 
-use super::expression::Expression;
+use super::expression::{Expression, is_found};
 use super::routes::{Block, Route, Routes, is_pass};
 use super::services::has_word;
 use super::syntax::Directive;
@@ -161,9 +161,8 @@ impl<'a> Routes<'a> {
         let own = &self.blocks[block];
         let is_location = own.pattern.is_some();
         let may_leave = |rewrite: &&Directive<'_>| {
-            let expression = Expression::parse(rewrite.word(1), false);
             !(is_location && has_word(rewrite, "break"))
-                && expression.and_then(|expression| expression.is_found(path)) != Some(false)
+                && is_found(rewrite.word(1), path) != Some(false)
         };
         let rewrites = own.rewrites().filter(may_leave).map(|rewrite| rewrite.word(2));
 

@@ -4,6 +4,7 @@
 
 use hms_machine::sorted::SortedSet;
 
+use super::expression::is_found;
 use super::locations::Pattern;
 use super::routes::{Route, Routes, is_setting};
 use super::services::Service;
@@ -22,8 +23,13 @@ const INHERITED: &str = "access_log add_header add_trailer allow auth_basic auth
 const RUN_EARLIER: [&str; 4] = ["if", "return", "rewrite", "set"];
 
 impl<'a> Routes<'a> {
-    /// Fails with the cause unless a location within `route` would handle requests as it does.
-    pub(super) fn check_inheritance(&self, route: &Route<'_>) -> Result<(), String> {
+    /// Fails with the cause unless a location for this template within `route` would handle its
+    /// requests in the same way.
+    pub(super) fn check_inheritance(
+        &self,
+        route: &Route<'_>,
+        template: &str,
+    ) -> Result<(), String> {
         if self.pattern(route).is_named() {
             return Err("nginx allows no location within a named one".to_owned());
         }
@@ -34,7 +40,14 @@ impl<'a> Routes<'a> {
         let is_inherited = |directive: &Directive<'_>| {
             INHERITED.split(' ').any(|start| directive.word(0).starts_with(start))
         };
-        match self.blocks[route.block].directives.iter().find(|own| !is_inherited(own)) {
+        // A rewrite that does not match only empties the captures.
+        let is_idle = |directive: &Directive<'_>| {
+            directive.word(0) == "rewrite"
+                && is_found(directive.word(1), template) == Some(false)
+                && self.reader_of_captures(route).is_none()
+        };
+        let mut directives = self.blocks[route.block].directives.iter();
+        match directives.find(|own| !is_inherited(own) && !is_idle(own)) {
             Some(own) => Err(format!(
                 "the `{}` at {} is not inherited, as far as HMS knows",
                 own.word(0).escape_debug(),
@@ -110,7 +123,7 @@ impl<'a> Routes<'a> {
         if block.parent == Some(otherwise) {
             let loses_captures =
                 self.pattern(route).is_expression() && self.reader_of_captures(original).is_some();
-            let is_same = self.check_inheritance(original).is_ok() && !loses_captures;
+            let is_same = self.check_inheritance(original, template).is_ok() && !loses_captures;
             return is_same.then(|| vec![route.pass]);
         }
         if block.parent != self.blocks[otherwise].parent {
