@@ -67,6 +67,7 @@ fn a_location_is_undecided_only_if_it_may_take_a_traced_path() {
         (r"location ~ ^/books/\d+$ { RETRY }", 1),
         (r"location ~ ^/films/\d+$ { RETRY }", 0),
         ("location /v1/ { rewrite ^/v1(.*) $1 break; RETRY }", 1),
+        ("location /v1/ { rewrite ^/v1(.*) $1 break; RETRY } location ~ ^/v { deny all; }", 0),
     ] {
         let found = import_for(&site(PASS, locations), &shop());
         assert_eq!(found.coverage.undecided.len(), count, "{locations}");

@@ -119,7 +119,7 @@ impl Route<'_> {
 impl Routes<'_> {
     /// Whether a location passes on all requests that arrive with the paths of a template, or none.
     pub(super) fn leads_to(&self, route: &Route<'_>, path: &str) -> Option<bool> {
-        if self.may_rewrite_to(route, path) {
+        if self.may_rewrite_to(route, path) && !self.is_shadowed(route) {
             return None;
         }
         let requested = match self.requested(route, path) {
@@ -158,6 +158,14 @@ impl Routes<'_> {
             && block.rewrites().any(|rewrite| {
                 (has_word(rewrite, "break") || breaks()) && may_give(rewrite.word(2), path)
             })
+    }
+
+    /// Whether other locations take all paths of a prefix, as an expression can.
+    fn is_shadowed(&self, route: &Route<'_>) -> bool {
+        let Pattern::Prefix { text, .. } = self.pattern(route) else { return false };
+        let paths = format!("{text}*");
+        let chosen = self.select(self.server_of(route), &paths, None, &mut SortedSet::new());
+        !chosen.contains(&route.block)
     }
 
     /// The path that a location turns into this one, or else the result of [`Routes::leads_to`].
