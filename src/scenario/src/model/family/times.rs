@@ -81,61 +81,71 @@ pub(crate) fn callees(service: &Service, shares: &[f64]) -> Vec<(usize, f64)> {
 
 /// A replica of each service that has `traced` and gets requests.
 pub(crate) fn calm_queues(services: &[Service], shares: &[Vec<f64>]) -> Vec<Option<Queue>> {
-    let mut queues = vec![None; services.len()];
     if services.iter().all(|service| service.traced.is_none()) {
-        return queues;
+        return vec![None; services.len()];
     }
-    let mut latencies: Vec<Vec<Vec<f64>>> = vec![Vec::new(); services.len()];
-    for index in callees_first(services) {
-        let service = &services[index];
-        let mut draw = Streams::new(Seed(0)).draw(PAIRING, index as u64, 0);
+
+    let without_times = |(service, shares): (&Service, &Vec<f64>)| {
         let replicas = service.traced.map_or(1.0, |traced| f64::from(traced.replicas));
-        let in_bursts = service.bursts.as_ref().map_or(0.0, Bursts::mean_wait) / 1e9;
-        let mut queue = Queue {
+        Queue {
             rate: service.traced.map_or(0.0, |traced| traced.rate / replicas),
             latency: 0.0,
-            wait: in_bursts,
+            wait: wait_in_bursts(service),
             // A balancer that takes turns gives a replica every n-th of the random arrivals.
             gap_spread: 1.0 / replicas,
             latency_spread: 0.0,
-            limited_work: limited_work(service, &shares[index]),
-        };
-        let held_up = in_bursts + queue.throttling();
+            limited_work: limited_work(service, shares),
+        }
+    };
+    let queues: Vec<Queue> = services.iter().zip(shares).map(without_times).collect();
+    let latencies = all_latency_samples(services, |index| queues[index].throttling());
+
+    let with_times = |(index, mut queue): (usize, Queue)| {
         let mut square = 0.0;
-        for (operation, share) in service.operations.iter().zip(&shares[index]) {
-            let mut times = latency_samples(operation, &latencies, &mut draw);
-            for time in &mut times {
-                *time += held_up;
-                queue.latency += share * *time / SAMPLES as f64;
-                square += share * *time * *time / SAMPLES as f64;
+        for (position, operation) in services[index].operations.iter().enumerate() {
+            let share = shares[index][position];
+            for time in &latencies[index][position] {
+                queue.latency += share * time / SAMPLES as f64;
+                square += share * time * time / SAMPLES as f64;
             }
             queue.wait += share * mean_wait(operation) / 1e9;
-            latencies[index].push(times);
         }
         queue.latency_spread = square / (queue.latency * queue.latency) - 1.0;
-        if queue.rate > 0.0 && queue.latency_spread.is_finite() && queue.wait.is_finite() {
-            queues[index] = Some(queue);
-        }
-    }
-    queues
+
+        let is_known = queue.latency_spread.is_finite() && queue.wait.is_finite();
+        (queue.rate > 0.0 && is_known).then_some(queue)
+    };
+    queues.into_iter().enumerate().map(with_times).collect()
 }
 
-/// For each operation of each service, in s.
+/// The mean latency of each operation of each service, in s, if no CPU limit holds it up.
 pub(super) fn mean_latencies(services: &[Service]) -> Vec<Vec<f64>> {
-    let mut latencies: Vec<Vec<Vec<f64>>> = vec![Vec::new(); services.len()];
+    let mean = |times: &Vec<f64>| times.iter().sum::<f64>() / SAMPLES as f64;
+    let latencies = all_latency_samples(services, |_| 0.0);
+    latencies.iter().map(|operations| operations.iter().map(mean).collect()).collect()
+}
+
+/// Latencies of each operation of each service, in s. `throttling` is that of a service's position.
+fn all_latency_samples(
+    services: &[Service],
+    throttling: impl Fn(usize) -> f64,
+) -> Vec<Vec<Vec<f64>>> {
+    let mut latencies = vec![Vec::new(); services.len()];
     for index in callees_first(services) {
-        let service = &services[index];
         let mut draw = Streams::new(Seed(0)).draw(PAIRING, index as u64, 0);
-        let in_bursts = service.bursts.as_ref().map_or(0.0, Bursts::mean_wait) / 1e9;
-        for operation in &service.operations {
+        let held_up = wait_in_bursts(&services[index]) + throttling(index);
+        for operation in &services[index].operations {
             let mut times = latency_samples(operation, &latencies, &mut draw);
-            times.iter_mut().for_each(|time| *time += in_bursts);
+            times.iter_mut().for_each(|time| *time += held_up);
             latencies[index].push(times);
         }
     }
+    latencies
+}
 
-    let mean = |times: &Vec<f64>| times.iter().sum::<f64>() / SAMPLES as f64;
-    latencies.iter().map(|operations| operations.iter().map(mean).collect()).collect()
+/// In s.
+fn wait_in_bursts(service: &Service) -> f64 {
+    service.bursts.as_ref().map_or(0.0, Bursts::mean_wait) / 1e9
 }
 
 fn limited_work(service: &Service, shares: &[f64]) -> [f64; 2] {
