@@ -148,7 +148,8 @@ fn nothing_is_written_where_an_unread_file_may_apply() {
     for (in_root, in_server) in [(PASS, include), (&format!("{PASS} {include}"), "")] {
         let [site] = site(in_root, in_server);
         let with = |name, text| [site.clone(), source(name, text)];
-        for files in [with("other.conf", "deny 10.0.0.1;"), with("rules.conf", "<rules/>")] {
+        for files in [with("other.conf", "deny 10.0.0.1;"), with("snippets/rules.conf", "<rules/>")]
+        {
             for calls in [&calls[..], &calls[..1]] {
                 let export = export_retries_of_reads(&files, calls);
                 assert!(export.files.is_empty() && export.applied.is_empty(), "{export:?}");
@@ -158,9 +159,9 @@ fn nothing_is_written_where_an_unread_file_may_apply() {
             }
         }
 
-        let rules = with("rules.conf", "location ~ /\\.\n{ deny all; }");
+        let rules = with("snippets/rules.conf", "location ~ /\\.\n{ deny all; }");
         assert_eq!(export_retries_of_reads(&rules, &calls).files, []);
-        let headers = with("rules.conf", "proxy_set_header Host $host;");
+        let headers = with("snippets/rules.conf", "proxy_set_header Host $host;");
         assert_eq!(export_retries_of_reads(&headers, &calls).unsupported, []);
     }
 }
