@@ -71,7 +71,9 @@ pub(super) fn files_of(pattern: &str, all: &SortedSet<&str>, files: &[File<'_>])
     let is_meant = |path: &str| {
         let shared = shared_folders(pattern, path);
         let fits_better = |other: &&str| {
-            !is_wildcard(other) && names_file(other, path) && shared_folders(other, path) > shared
+            (shared == 0 || !is_wildcard(other))
+                && names_file(other, path)
+                && shared_folders(other, path) > shared
         };
         is_wildcard(pattern) || (Some(shared) == best && !all.iter().any(fits_better))
     };
@@ -97,17 +99,34 @@ fn names_file(pattern: &str, path: &str) -> bool {
     }
 }
 
+/// The name of the folder in which a pattern looks, if it states one.
+fn folder(pattern: &str) -> Option<&str> {
+    pattern.rsplit('/').nth(1).filter(|name| !matches!(*name, "" | "." | ".."))
+}
+
+/// Whether a file with the name of a pattern has its folder too. Any other may be a namesake.
+pub(super) fn has_folder(pattern: &str, path: &str) -> bool {
+    folder(pattern).is_none() || shared_folders(pattern, path) > 0
+}
+
 fn shared_folders(pattern: &str, path: &str) -> usize {
     let folders = pattern.rsplit('/').zip(path.rsplit(['/', '\\'])).skip(1);
     folders.take_while(|(wanted, given)| wanted == given).count()
 }
 
+/// How the file of a pattern has to be given, as the end of a sentence.
+pub(super) fn in_folder(pattern: &str) -> String {
+    folder(pattern).map_or(String::new(), |name| format!(" in a folder `{}`", name.escape_debug()))
+}
+
 /// Why nothing can be written where this `include` applies, and what helps.
 pub(super) fn missing(include: &Directive<'_>) -> String {
+    let pattern = include.word(1);
     format!(
-        "`{}` was not read, which {} includes: give it with the other files, or put its lines in \
-         the place of the `include`",
-        include.word(1).escape_debug(),
-        include.place()
+        "`{}` was not read, which {} includes: give it{} with the other files, or put its lines \
+         in the place of the `include`",
+        pattern.escape_debug(),
+        include.place(),
+        in_folder(pattern)
     )
 }

@@ -255,6 +255,26 @@ fn a_location_that_two_servers_include_is_edited_once_and_only_as_both_allow() {
     }
 }
 
+#[test]
+fn a_file_outside_the_folder_of_an_include_allows_no_patch() {
+    let [site] = site(PASS, "include snippets/security.conf;");
+    for name in ["conf.d/security.conf", "security.conf"] {
+        let files = [site.clone(), source(name, "server_tokens off;")];
+        let export = export_retries_of_reads(&files, &[request("GET /files/{name}")]);
+        assert!(export.files.is_empty() && export.applied.is_empty(), "{export:?}");
+        assert!(export.unsupported[0].reason.contains("in a folder `snippets`"), "{export:?}");
+    }
+}
+
+#[test]
+fn a_file_of_an_included_folder_is_not_the_one_beside_the_main_file() {
+    let [site] = site(PASS, "include security.conf;");
+    let main = source("main.conf", "http { include conf.d/*.conf; }");
+    let files = [main, site, source("conf.d/security.conf", "server_tokens off;")];
+    let export = export_retries_of_reads(&files, &[request("GET /files/{name}")]);
+    assert!(export.unsupported[0].reason.contains("`security.conf` was not read"), "{export:?}");
+}
+
 #[cfg(unix)]
 mod real {
     use std::fs;

@@ -301,6 +301,15 @@ impl<'a> Walker<'a, '_> {
                 self.found.coverage.unread_remedies.insert(directive.place(), None);
                 unread.push(directive);
             }
+            // A namesake is the best guess for the model, but no ground for a patch.
+            if let Some(at) =
+                matching.iter().find(|at| !includes::has_folder(pattern, files[**at].0))
+            {
+                let text =
+                    format!("the model has {} for `{}`", files[*at].0, pattern.escape_debug());
+                note(self.found, NoteKind::Assumed, directive.place(), text);
+                unread.push(directive);
+            }
             for index in matching {
                 self.is_included[index] = true;
                 self.expand(&files[index].1, depth + 1, directives, unread)?;
