@@ -275,6 +275,20 @@ fn a_file_of_an_included_folder_is_not_the_one_beside_the_main_file() {
     assert!(export.unsupported[0].reason.contains("`security.conf` was not read"), "{export:?}");
 }
 
+#[test]
+fn a_location_for_websockets_counts_if_it_takes_the_path() {
+    for locations in [
+        "location /a/ { proxy_pass http://api/; UPGRADE }",
+        "location /a/ { rewrite ^/a(.*) $1 break; PASS UPGRADE }",
+        "} server { location / { try_files $uri @app; } location @app { PASS UPGRADE }",
+    ] {
+        let locations = locations.replace("UPGRADE", "proxy_set_header Upgrade $http_upgrade;");
+        let export = export_retries_of_reads(&site(PASS, &locations), &[request("GET /posts")]);
+        assert!(export.files.is_empty() && export.applied.is_empty(), "{export:?}");
+        assert!(export.unsupported[0].reason.contains("`Upgrade`"), "{export:?}");
+    }
+}
+
 #[cfg(unix)]
 mod real {
     use std::fs;

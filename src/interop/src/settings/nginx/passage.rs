@@ -54,7 +54,16 @@ impl Passage {
             let (start, last) = template.rsplit_once('/').unwrap_or(("", template));
             let path = format!("{start}/{}", typical(last));
             let counts = |at: &usize| {
-                !routes[*at].0.upgrades || all.pattern(routes[*at].0).matches(&path) != Some(false)
+                let route = routes[*at].0;
+                let pattern = all.pattern(route);
+                let is_meant = all.requested(route, &path).map_or_else(
+                    |result| result != Some(false),
+                    |requested| pattern.matches(&requested) != Some(false),
+                );
+                !route.upgrades
+                    || pattern.is_named()
+                    || is_meant
+                    || all.leads_to(route, &path) != Some(false)
             };
             passage.taken.retain(counts);
             passage.undecided.retain(counts);
