@@ -351,9 +351,20 @@ impl Locations<'_> {
     ) -> Result<(), String> {
         // The blocks within a block follow it directly.
         let is_within = |inner: &usize| self.all.ancestry(*inner).any(|block| block == outer.block);
-        let mut within = (outer.block..self.all.blocks.len()).take_while(is_within);
-        if let Some(include) = within.find_map(|block| self.all.blocks[block].unread) {
-            return Err(includes::missing(include));
+        for block in (outer.block..self.all.blocks.len()).take_while(is_within) {
+            let block = &self.all.blocks[block];
+            if let Some(include) = block.unread {
+                return Err(includes::missing(include));
+            }
+            if let Some(owner) = block.owner.filter(|_| block.pattern.is_none() && block.has_pass())
+            {
+                return Err(format!(
+                    "the `{}` at {} passes requests on too, and would inherit it untested: give \
+                     them a location of their own, or edit it by hand",
+                    owner.word(0),
+                    owner.place()
+                ));
+            }
         }
 
         let origin = |route: &Route<'_>| {

@@ -289,6 +289,24 @@ fn a_location_for_websockets_counts_if_it_takes_the_path() {
     }
 }
 
+#[test]
+fn a_pass_under_a_condition_inherits_no_retries() {
+    let calls = [request("GET /posts")];
+    let whole = crate::settings::Scope::calls_to("api");
+    for condition in ["limit_except GET", "if ($arg_write)"] {
+        let files = site(&format!("{PASS} {condition} {{ proxy_pass http://writer; }}"), "");
+        for scope in [&whole, &calls[0].scope()] {
+            let wanted = changes(scope, &[("retry.errors", ON)]);
+            let export = export(System::Nginx, &files, &calls, &wanted);
+            assert!(export.files.is_empty() && export.applied.is_empty(), "{export:?}");
+            assert!(
+                export.unsupported[0].reason.contains(&format!("`{}", &condition[..2])),
+                "{export:?}"
+            );
+        }
+    }
+}
+
 #[cfg(unix)]
 mod real {
     use std::fs;
