@@ -19,9 +19,9 @@ use super::passage::{self, Passage};
 use super::routes::{MODELLED, Route, Routes};
 use super::services::{self, CONDITIONS, Policy, Service};
 use super::syntax::Directive;
-use crate::route::is_parameter;
+use crate::route::{ANY_PATH, is_parameter};
 use crate::settings::directives::{Edits, indentation, time_text};
-use crate::settings::paths::expression_of;
+use crate::settings::paths::{expression_of, typical};
 use crate::settings::proxy::{RESENDS, switch_word};
 use crate::settings::targets::Target;
 use crate::settings::{Export, Request, Scope, Value};
@@ -206,6 +206,8 @@ impl Locations<'_> {
     ) -> Result<(), String> {
         let routes = &self.service.routes;
         let shown = path.map_or("requests".to_owned(), |path| format!("`{}`", path.escape_debug()));
+        self.all.check_other_passes(self.service, path.unwrap_or(&typical(ANY_PATH)))?;
+
         let Some(modelled) = modelled.filter(|_| !positions.is_empty()).map(|at| &routes[*at])
         else {
             if let Some(path) = path {

@@ -307,6 +307,25 @@ fn a_pass_under_a_condition_inherits_no_retries() {
     }
 }
 
+#[test]
+fn nothing_is_written_if_another_server_may_reach_the_upstream_unseen() {
+    for (location, is_patched) in [
+        ("/ { proxy_pass http://$pool; }", false),
+        ("/ { proxy_pass $backend; }", false),
+        ("/ { proxy_pass http://a$rest; }", false),
+        ("/v1/ { rewrite ^/v1(.*) $1 break; proxy_pass http://$pool; }", false),
+        ("/ { proxy_pass http://other; if ($arg_new) { PASS } }", false),
+        ("/charts/ { proxy_pass http://$pool; }", true),
+        ("/ { proxy_pass http://other$request_uri; }", true),
+    ] {
+        let files = site(PASS, &format!("}} server {{ location {location}"));
+        let export = export_retries_of_reads(&files, &[request("GET /posts")]);
+        assert_eq!(!export.applied.is_empty(), is_patched, "{location}");
+        let mut reasons = export.unsupported.iter().map(|left| &left.reason);
+        assert_eq!(reasons.any(|reason| reason.contains("cannot tell whether")), !is_patched);
+    }
+}
+
 #[cfg(unix)]
 mod real {
     use std::fs;

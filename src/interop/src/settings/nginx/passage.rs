@@ -10,7 +10,8 @@ use hms_machine::sorted::SortedSet;
 use super::includes;
 use super::locations::{Pattern, template_of};
 use super::routes::{Route, Routes, is_pass};
-use super::services::{Service, has_word};
+use super::services::{Service, has_word, name_of_placeholder};
+use super::syntax::Directive;
 use crate::settings::paths::{compare, expression_of, typical};
 
 /// The locations of an operation, by their positions among the routes of its service. No other
@@ -209,26 +210,59 @@ impl Routes<'_> {
     pub(super) fn check_way(&self, route: &Route<'_>, path: &str) -> Result<(), String> {
         let requested = self.requested(route, path).unwrap_or_else(|_| path.to_owned());
         let journey = self.journey(self.server_of(route), &requested);
-        if let Some(include) = journey.visited.iter().find_map(|block| self.blocks[*block].unread) {
-            return Err(includes::missing(include));
-        }
+        let unread = journey.visited.iter().find_map(|block| self.blocks[*block].unread);
+        unread.map_or(Ok(()), |include| Err(includes::missing(include)))
+    }
 
-        for block in journey.chosen.iter().chain(&journey.named).filter(|at| **at != route.block) {
-            let block = &self.blocks[*block];
-            let mut passes = block.with_conditional().filter(|directive| is_pass(directive));
-            if let Some(pass) =
-                passes.find(|pass| !block.has_pass() || pass.word(1).contains("://$"))
-            {
-                return Err(format!(
-                    "HMS cannot tell whether the `{}` at {} passes `{}` to this upstream: name an \
-                     upstream there, outside any `if`",
-                    pass.word(0),
-                    pass.place(),
-                    path.escape_debug()
-                ));
-            }
-        }
-        Ok(())
+    /// Fails with cause and fix if, in any server, a path may reach a service through a variable or
+    /// under a condition.
+    pub(super) fn check_other_passes(
+        &self,
+        service: &Service<'_>,
+        path: &str,
+    ) -> Result<(), String> {
+        let hosts: SortedSet<&str> =
+            service.routes.iter().map(|(route, _)| host_of(route.pass).0).collect();
+        let is_own = |pass| hosts.contains(host_of(pass).0);
+        let may_vary = |pass| {
+            let (start, has_variable) = host_of(pass);
+            has_variable && hosts.iter().any(|host| host.starts_with(start))
+        };
+        let own: SortedSet<usize> = service.routes.iter().map(|(route, _)| route.block).collect();
+
+        let others = self.routes.iter().filter(|route| !own.contains(&route.block));
+        let variable = others
+            .filter(|route| may_vary(route.pass) && self.leads_to(route, path) != Some(false))
+            .map(|route| route.pass);
+        let conditional =
+            self.blocks.iter().filter(|block| block.pattern.is_none()).filter_map(|block| {
+                let mut passes = block.directives.iter().copied().filter(|own| is_pass(own));
+                let pass = passes.find(|pass| is_own(pass) || may_vary(pass))?;
+                let location = block.parent?;
+                let server =
+                    self.ancestry(location).find(|at| self.blocks[*at].pattern.is_none())?;
+                self.journey(server, path).visited.contains(&location).then_some(pass)
+            });
+
+        variable.chain(conditional).next().map_or(Ok(()), |pass| {
+            Err(format!(
+                "HMS cannot tell whether the `{}` at {} passes `{}` to this upstream: name an \
+                 upstream there, outside any `if` or `limit_except`",
+                pass.word(0),
+                pass.place(),
+                path.escape_debug()
+            ))
+        })
+    }
+}
+
+/// The host of a `proxy_pass` or the like, up to its first variable, and whether it has one.
+fn host_of<'a>(pass: &'a Directive<'_>) -> (&'a str, bool) {
+    let address = pass.word(1).split_once("://").map_or(pass.word(1), |(_, address)| address);
+    let host = address.split(['/', ':']).next().unwrap_or(address);
+    match host.split_once('$') {
+        Some((start, _)) if name_of_placeholder(host).is_none() => (start, true),
+        _ => (host, false),
     }
 }
 

@@ -288,7 +288,7 @@ fn parsed<T>(
 }
 
 /// `cart` for `${CART_HOST}:80`. The variables of nginx itself are written in lower case.
-fn name_of_placeholder(address: &str) -> Option<String> {
+pub(super) fn name_of_placeholder(address: &str) -> Option<String> {
     const ENDINGS: [&str; 7] = ["ADDR", "ADDRESS", "ENDPOINT", "HOST", "HOSTNAME", "URI", "URL"];
     let variable = address.strip_prefix('$')?.trim_start_matches('{');
     let variable =
