@@ -42,14 +42,15 @@ pub(super) fn make_relative(
     Ok(working.is_none().then_some(root))
 }
 
-/// The files in the folder of `file` that have more than comments, and are not among the `read`.
-pub(super) fn others_beside(file: &str, read: &[Source]) -> Vec<String> {
+/// The files in the folder of `file` that have more than comments, and are not among the `read`. One
+/// that cannot be read has no text.
+pub(super) fn others_beside(file: &str, read: &[Source]) -> Vec<Source> {
     let read: SortedSet<PathBuf> =
         read.iter().map(|source| canonical(Path::new(&source.name))).collect();
-    let has_code = |path: &PathBuf| {
-        let is_code = |line: &str| !line.trim().is_empty() && !line.trim().starts_with('#');
-        path.is_file()
-            && read_source(path).ok().is_none_or(|source| source.text.lines().any(is_code))
+    let is_code = |line: &str| !line.trim().is_empty() && !line.trim().starts_with('#');
+    let with_code = |path: PathBuf| match read_source(&path) {
+        Ok(source) => source.text.lines().any(is_code).then_some(source),
+        Err(_) => Some(Source { name: path.display().to_string(), text: String::new() }),
     };
 
     let entries = fs::read_dir(folder_of(Path::new(file))).into_iter().flatten().flatten();
@@ -57,7 +58,7 @@ pub(super) fn others_beside(file: &str, read: &[Source]) -> Vec<String> {
     let others = paths
         .into_iter()
         .filter(|path| !file_name(path).starts_with('.') && !read.contains(&canonical(path)));
-    others.filter(has_code).map(|path| path.display().to_string()).collect()
+    others.filter(|path| path.is_file()).filter_map(with_code).collect()
 }
 
 /// Where a file is, or will be, without links.

@@ -2,22 +2,25 @@
 //!
 //! Users keep their files elsewhere than nginx does, so only the ends of paths are compared.
 
+use std::path::Path;
+
 use hms_machine::sorted::SortedSet;
 
-use super::routes::File;
-use super::syntax::Directive;
+use super::routes::{File, split_module};
+use super::syntax::{self, Directive};
 use super::{parse_all, recognize};
 use crate::error::BadInput;
 use crate::source::{Place, Source};
 
-/// Fails if an `include` with `*` within a server takes a file that was not read. `others_beside`
-/// lists such files in the folder of one that was.
+/// Fails if an `include` with `*` takes a file that was not read, and that stands within a server or
+/// gives timeouts or retries to all servers. `others_beside` lists the unread files in the folder
+/// of a path.
 ///
 /// # Errors
 /// Also if a file of nginx is malformed.
 pub fn check_included_folders(
     sources: &[Source],
-    others_beside: &dyn Fn(&str) -> Vec<String>,
+    others_beside: &dyn Fn(&str) -> Vec<Source>,
 ) -> Result<(), BadInput> {
     let sources: Vec<&Source> = sources.iter().filter(|source| recognize(source)).collect();
     let files = parse_all(&sources)?;
@@ -25,7 +28,8 @@ pub fn check_included_folders(
     for (_, top) in &files {
         let is_snippet =
             !top.iter().any(|directive| matches!(directive.word(0), "http" | "server"));
-        pending.extend(top.iter().map(|directive| (directive, is_snippet)));
+        let of_http = top.iter().filter(|directive| directive.word(0) != "stream");
+        pending.extend(of_http.map(|directive| (directive, is_snippet)));
     }
 
     while let Some((directive, is_in_server)) = pending.pop() {
@@ -33,21 +37,38 @@ pub fn check_included_folders(
         pending.extend(directive.children().iter().map(|child| (child, is_within)));
 
         let pattern = directive.word(1);
-        if is_in_server
-            && directive.word(0) == "include"
-            && is_wildcard(pattern)
-            && let Some((given, _)) = files.iter().find(|(path, _)| names_file(pattern, path))
-            && let Some(file) =
-                others_beside(given).into_iter().find(|path| names_file(pattern, path))
-        {
+        if directive.word(0) != "include" || !is_wildcard(pattern) {
+            continue;
+        }
+        // If none of its files was given, the folder may lie beside the file that includes it.
+        let beside =
+            Path::new(&directive.source.name).with_file_name(folder(pattern).unwrap_or("."));
+        let given = files.iter().find(|(path, _)| names_file(pattern, path));
+        if given.is_none() && is_in_server {
+            // The reader knows that this one is missing.
+            continue;
+        }
+        let member =
+            given.map_or(beside.join("*").display().to_string(), |(path, _)| (*path).to_owned());
+        let matters = |file: &Source| {
+            names_file(pattern, &file.name) && (is_in_server || has_timeouts_or_retries(file))
+        };
+        if let Some(file) = others_beside(&member).into_iter().find(matters) {
             return Err(BadInput {
-                place: Place { file, line: None },
+                place: Place { file: file.name, line: None },
                 cause: format!("it was not read, and {} includes it", directive.place()),
-                fix: "give it with the other files, or put its lines into one of them".to_owned(),
+                fix: "give it with the other files to the import and the export".to_owned(),
             });
         }
     }
     Ok(())
+}
+
+/// Whether a file sets timeouts or retries of upstreams outside its blocks.
+fn has_timeouts_or_retries(file: &Source) -> bool {
+    let is_such = |name: &str| name.starts_with("next_upstream") || name.ends_with("_timeout");
+    syntax::parse(file)
+        .is_ok_and(|top| top.iter().filter_map(split_module).any(|(_, name)| is_such(name)))
 }
 
 /// The patterns of all includes.

@@ -326,6 +326,25 @@ fn nothing_is_written_if_another_server_may_reach_the_upstream_unseen() {
     }
 }
 
+#[test]
+fn an_unread_file_of_the_http_block_matters_if_it_sets_timeouts_or_retries() {
+    let main = source("etc/nginx.conf", "http { include /etc/nginx/conf.d/*.conf; }");
+    let files = [main, source("etc/conf.d/site.conf", &site(PASS, "")[0].text)];
+    for (text, matters) in [
+        ("proxy_next_upstream_tries 1;", true),
+        ("fastcgi_read_timeout 1s;", true),
+        ("ssl_session_timeout 1d; server { proxy_read_timeout 1s; }", false),
+    ] {
+        let others_beside = |path: &str| {
+            assert!(std::path::Path::new(path).starts_with("etc/conf.d"), "{path}");
+            vec![source("etc/conf.d/proxy.conf", text)]
+        };
+        for files in [&files[..], &files[..1]] {
+            assert_eq!(super::check_included_folders(files, &others_beside).is_err(), matters);
+        }
+    }
+}
+
 #[cfg(unix)]
 mod real {
     use std::fs;

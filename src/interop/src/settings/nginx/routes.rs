@@ -351,7 +351,7 @@ fn modelled(name: &str) -> Option<usize> {
 }
 
 /// The position in [`MODULES`] of a directive's prefix, and the rest of its name.
-fn split_module<'a>(directive: &'a Directive<'_>) -> Option<(usize, &'a str)> {
+pub(super) fn split_module<'a>(directive: &'a Directive<'_>) -> Option<(usize, &'a str)> {
     let (prefix, name) = directive.word(0).split_once('_')?;
     Some((MODULES.iter().position(|module| *module == prefix)?, name))
 }
