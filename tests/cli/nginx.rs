@@ -105,3 +105,23 @@ fn retries_change_nothing_where_nginx_has_one_address_for_several_pods() {
     assert!(found["not_judged"].to_string().contains("made no difference"), "{found:#}");
     assert_eq!(found["findings"], serde_json::json!([]));
 }
+
+#[test]
+fn an_included_file_is_read_even_if_its_content_does_not_show_nginx() {
+    let site =
+        site("include blocked.conf;\ninclude /etc/nginx/default.d/*.conf;\nlocation / {\nPASS\n}");
+    let bench = traced(&format!("include formats.conf;\n{site}"), &["GET /posts"]);
+    bench.write("blocked.conf", "# deny 10.0.0.1;\n");
+    bench.write("formats.conf", "log_format short '$status';\n");
+    std::fs::create_dir(bench.path("default.d")).unwrap();
+    bench.write("default.d/empty.conf", "");
+
+    let files = "blocked.conf site.conf formats.conf";
+    search(&bench, &format!("{files} default.d"));
+    let export = |files: &str| hms(&bench, &format!("export out --to nginx --patch {files}"));
+    assert!(export(&format!("{files} default.d")).ok().contains("+proxy_next_upstream"));
+    export(files).fails(2, &["in a folder `default.d`", "add an empty one"]);
+
+    bench.write("stranger.conf", "# deny 10.0.0.1;\n");
+    export("site.conf stranger.conf").fails(2, &["stranger.conf", "no traces or settings"]);
+}

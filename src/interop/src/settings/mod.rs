@@ -46,7 +46,10 @@ use self::kubernetes::Manifests;
 pub use self::kubernetes::has_pods;
 pub use self::kubernetes::listing::{Listing, resource};
 pub(crate) use self::links::is_main;
-pub use self::nginx::{check_included_folders, is_snippet as is_nginx_snippet};
+pub use self::nginx::{
+    INCLUDED as NGINX_INCLUDED, check_included_folders, included_files as included_nginx_files,
+    is_snippet as is_nginx_snippet,
+};
 pub use self::pools::{HikariPool, Pool};
 pub(crate) use self::spring::application_of;
 use self::unread::Unread;

@@ -81,6 +81,7 @@ impl Found {
     /// If a file is damaged, or one of `paths` has neither traces nor settings.
     pub(crate) fn read(paths: &[PathBuf]) -> Result<Found, BadInput> {
         let mut found = Found::default();
+        let mut unrecognized = Vec::new();
         let mut rest = paths.iter().peekable();
         while let Some(path) = rest.next() {
             let chart = if path.is_dir() { path.join(CHART) } else { path.clone() };
@@ -118,10 +119,34 @@ impl Found {
                     (false, _) => "the file has no traces or settings in a known format",
                 };
                 let fix = "leave it out, or unpack it if it is tar; `hms import --help` lists the formats";
-                return Err(bad(&path.display().to_string(), cause, fix));
+                // A later file may include it.
+                unrecognized.push((path, bad(&path.display().to_string(), cause, fix)));
             }
         }
-        Ok(found)
+
+        found.read_included(paths);
+        match unrecognized.into_iter().find(|(path, _)| !found.has_used(path)) {
+            Some((_, error)) => Err(error),
+            None => Ok(found),
+        }
+    }
+
+    /// Takes the skipped files that nginx includes as settings.
+    fn read_included(&mut self, roots: &[PathBuf]) {
+        let read = |name: &str| read_source(Path::new(name)).ok();
+        let included = settings::included_nginx_files(&self.settings, &self.skipped, &read);
+        let names: SortedSet<&String> = included.iter().map(|source| &source.name).collect();
+        self.skipped.retain(|name| !names.contains(name));
+        self.unknown.retain(|name| !names.contains(name));
+
+        for source in included {
+            let path = PathBuf::from(&source.name);
+            let root = roots.iter().find(|root| path.starts_with(root)).unwrap_or(&path).clone();
+            let position = self.settings.len();
+            self.used.insert(canonical(&path));
+            self.files.push((Located { path, root }, position..position + 1));
+            self.settings.push(source);
+        }
     }
 
     /// Whether traces or settings were read from this file, or from below this folder.

@@ -50,7 +50,7 @@ impl Format {
 
     fn digest_of_file(self, file: &Source) -> u64 {
         let path = Path::new(&file.name);
-        let text = file.text.replace('\r', "");
+        let text = file.text.trim_end_matches(settings::NGINX_INCLUDED).replace('\r', "");
         // Any other file may be nothing but a password.
         let has_settings = (suggests_settings(path) || file.name.ends_with(".json"))
             && !file.name.ends_with(".env")

@@ -12,6 +12,9 @@ use super::{parse_all, recognize};
 use crate::error::BadInput;
 use crate::source::{Place, Source};
 
+/// Ends the text of a file that only an `include` shows to be of nginx.
+pub const INCLUDED: &str = "\n# HMS: nginx includes this file.\n";
+
 /// Fails if an `include` with `*` takes a file that was not read, and that stands within a server or
 /// gives timeouts or retries to all servers. `others_beside` lists the unread files in the folder
 /// of a path.
@@ -71,13 +74,38 @@ fn has_timeouts_or_retries(file: &Source) -> bool {
         .is_ok_and(|top| top.iter().filter_map(split_module).any(|(_, name)| is_such(name)))
 }
 
-/// The patterns of all includes.
+/// Returns those of the `others` that an `include` in the `sources` names and that nginx can parse.
+/// Their content may not show that they are of nginx, so each gets a comment that does.
+pub fn included_files(
+    sources: &[Source],
+    others: &[String],
+    read: &dyn Fn(&str) -> Option<Source>,
+) -> Vec<Source> {
+    let of_nginx = sources.iter().filter(|source| recognize(source));
+    let files: Vec<_> = of_nginx.filter_map(|source| syntax::parse(source).ok()).collect();
+    let mut all = SortedSet::new();
+    files.iter().for_each(|top| patterns(top, &mut all));
+    all.retain(|pattern| !pattern.ends_with("mime.types"));
+
+    let is_named = |path: &&String| {
+        all.iter().any(|pattern| names_file(pattern, path) && has_folder(pattern, path))
+    };
+    let named = others.iter().filter(is_named).filter_map(|path| read(path));
+    named
+        .filter(|file| !crate::settings::recognize(file) && syntax::parse(file).is_ok())
+        .map(|file| Source { text: file.text + INCLUDED, ..file })
+        .collect()
+}
+
+/// The patterns of all includes, except those of tables, whose entries may be secrets.
 pub(super) fn patterns<'a>(directives: &'a [Directive<'a>], found: &mut SortedSet<&'a str>) {
     for directive in directives {
         if directive.word(0) == "include" {
             found.insert(directive.word(1));
         }
-        patterns(directive.children(), found);
+        if !matches!(directive.word(0), "geo" | "map" | "types") {
+            patterns(directive.children(), found);
+        }
     }
 }
 
@@ -143,9 +171,11 @@ pub(super) fn in_folder(pattern: &str) -> String {
 /// Why nothing can be written where this `include` applies, and what helps.
 pub(super) fn missing(include: &Directive<'_>) -> String {
     let pattern = include.word(1);
+    let if_empty =
+        if is_wildcard(pattern) { "; if it takes no file, add an empty one" } else { "" };
     format!(
         "`{}` was not read, which {} includes: give it{} with the other files, or put its lines \
-         in the place of the `include`",
+         in the place of the `include`{if_empty}",
         pattern.escape_debug(),
         include.place(),
         in_folder(pattern)

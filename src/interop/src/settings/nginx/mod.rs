@@ -33,7 +33,7 @@ use hms_settings::Part::NginxLocation;
 
 use self::calls::Calls;
 pub(super) use self::export::export;
-pub use self::includes::check_included_folders;
+pub use self::includes::{INCLUDED, check_included_folders, included_files};
 use self::routes::{File, MODULES, Routes};
 pub(super) use self::services::CONDITIONS;
 use self::services::{Service, has_word};
@@ -82,6 +82,10 @@ fn has_settings(source: &Source) -> bool {
 /// Whether a file has no settings of the model, but is made to be included in a server or a location
 /// of nginx, as `proxy_params` is.
 pub fn is_snippet(source: &Source) -> bool {
+    if source.text.ends_with(INCLUDED) {
+        return true;
+    }
+
     let is_known = |directive: &Directive<'_>| {
         let name = directive.word(0);
         let is_like =
