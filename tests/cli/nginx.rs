@@ -125,3 +125,13 @@ fn an_included_file_is_read_even_if_its_content_does_not_show_nginx() {
     bench.write("stranger.conf", "# deny 10.0.0.1;\n");
     export("site.conf stranger.conf").fails(2, &["stranger.conf", "no traces or settings"]);
 }
+
+#[test]
+fn the_summary_of_an_import_says_that_an_unread_file_stops_the_search() {
+    let site = site("include /etc/letsencrypt/options-ssl-nginx.conf;\nlocation / {\nPASS\n}");
+    let bench = traced(&site, &["GET /posts"]);
+    let import = hms(&bench, "import spans.csv site.conf --out my.toml");
+    let note =
+        "a search changes nothing there until you import again with it in a folder `letsencrypt`";
+    assert!(import.ok().contains(note), "{}", import.stdout);
+}

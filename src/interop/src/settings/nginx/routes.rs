@@ -179,10 +179,12 @@ impl<'a> Walker<'a, '_> {
             !matches!(kind, "" | "http") || !includes::is_wildcard(include.word(1))
         });
         for include in &unread {
+            let pattern = include.word(1);
+            let if_empty = if includes::is_wildcard(pattern) { " (or an empty file)" } else { "" };
             let text = format!(
-                "`{}` was not read, so an export edits no location to which it may apply: give it \
-                 with the other files",
-                include.word(1)
+                "`{pattern}` was not read: a search changes nothing there until you import again \
+                 with it{if_empty}{}",
+                includes::in_folder(pattern)
             );
             self.found.notes.push(Note::unknown(&text, include.place()));
         }
