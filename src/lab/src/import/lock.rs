@@ -95,6 +95,9 @@ pub(crate) struct Lock {
     /// What kubectl was asked for, if the files are a dump of a cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) listing: Option<Listing>,
+    /// `false` in the lock of a release that read no snippets of nginx, and gave one address retries.
+    #[serde(default)]
+    pub(crate) reads_nginx_exactly: bool,
     /// Rendered places of what the model has, each with its place in a real file.
     #[serde(default)]
     pub(crate) origins: Vec<(Place, Place)>,
@@ -263,6 +266,7 @@ impl Lock {
             behind_unknown_proxy: behind.map(|(name, _)| name.clone()).collect(),
             direct_callees: Some(stated.direct_callees),
             listing: stated.listing,
+            reads_nginx_exactly: true,
             coverage: stated.coverage.clone(),
             origins: Vec::new(),
             with_secrets: with_secrets.map(|object| without_hashes(&object.name)).collect(),

@@ -332,7 +332,8 @@ pub(super) fn drop_rereadings(
     differences: &[Difference<'_>],
     edits: &mut Vec<Edit>,
 ) -> Option<Remark> {
-    if edits.iter().any(|edit| edit.topic() == "system") {
+    let is_current = old.reads_nginx_exactly && old.direct_callees.is_some();
+    if is_current || edits.iter().any(|edit| edit.topic() == "system") {
         return None;
     }
 
@@ -367,7 +368,9 @@ pub(super) fn drop_rereadings(
         changed_names
             .as_ref()
             .is_some_and(|names| own.is_none_or(|(_, name)| !names.contains(name)))
-            && !places.any(|place| differences.iter().any(|difference| difference.place == place))
+            && !places.any(|place| {
+                differences.iter().any(|line| line.object.place_of(line.field) == place)
+            })
     };
 
     let count = edits.len();

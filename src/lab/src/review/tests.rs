@@ -229,3 +229,20 @@ fn an_older_lock_gives_a_change_the_same_id_and_asks_for_a_new_import() {
     assert_eq!(groups.into_iter().map(|group| group.change.id).collect::<Vec<_>>(), [id]);
     assert!(notes.iter().any(|note| note.text.contains("earlier version")));
 }
+
+#[test]
+fn a_removed_line_with_two_directives_gives_the_changes_of_both() {
+    let line = "proxy_read_timeout 5s; proxy_next_upstream_tries 2;\n";
+    let file = NGINX.replace("    location / {\n", &format!("    location / {{\n{line}"));
+    let shop = Shop::behind(&file);
+    let path = shop.folder.path().join("shop.import.lock");
+    let mut lock: Lock = serde_json::from_str(&fs::read_to_string(&path).unwrap()).unwrap();
+    for is_current in [true, false] {
+        lock.reads_nginx_exactly = is_current;
+        fs::write(&path, serde_json::to_string(&lock).unwrap()).unwrap();
+        let Proposal { groups, notes, .. } = shop.proposal(NGINX);
+        let changes: String = groups.iter().map(|group| format!("{:?}", group.change)).collect();
+        assert!(changes.contains("retry.attempts") && changes.contains("timeout"), "{changes}");
+        assert!(!notes.iter().any(|note| note.text.contains("earlier version")));
+    }
+}
