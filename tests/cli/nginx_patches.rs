@@ -29,12 +29,24 @@ http {
         return 200 "app $request_uri $http_name";
     }
     server { listen unix:other.sock; return 200 "other $request_uri $http_name"; }
+    server { listen unix:c.sock; return 200 writer; }
+    server { listen unix:d.sock; if ($http_fault) { return 500; } return 200 writer; }
     include site.conf;
 }"#;
 
 const UPSTREAMS: &str = "\
 upstream app { server unix:a.sock max_fails=0; server unix:b.sock max_fails=0; }
-upstream other { server unix:other.sock; }";
+upstream other { server unix:other.sock; }
+upstream writer { server unix:c.sock max_fails=0; server unix:d.sock max_fails=0; }
+map $host $pool { default app; }";
+
+/// The locations of a second server, which gets the requests for the host `second`.
+const SECOND_SERVERS: [&str; 3] = [
+    "location / { proxy_pass http://$pool; }",
+    "location / { try_files $uri @app; }
+    location @app { proxy_set_header Upgrade $http_upgrade; proxy_pass http://app; }",
+    "location / { proxy_pass http://app; }",
+];
 
 /// The operations of the application. A request belongs to the first that takes it.
 const OPERATIONS: [&str; 7] = [
@@ -108,7 +120,8 @@ struct Site {
 }
 
 impl Site {
-    fn draw(draw: &mut Draw) -> Site {
+    /// A trap is a shape for which a patch mostly has to be refused.
+    fn draw(draw: &mut Draw, has_trap: bool) -> Site {
         let mut site = Site::default();
         let mut rules: Vec<&str> = RULES.into_iter().filter(|_| draw.below(5) == 0).collect();
         rules.push(draw.pick(&ROOTS).unwrap());
@@ -123,6 +136,30 @@ impl Site {
                 text += piece;
             }
             server += &site.maybe_included(draw, text);
+        }
+        match has_trap.then(|| draw.below(6)) {
+            None => {}
+            Some(0) => {
+                server += "include snippets/security.conf;\n";
+                let file = |name: &str, text: &str| Source { name: name.into(), text: text.into() };
+                site.withheld.push(file("snippets/security.conf", "location ~ /[.] { deny all; }"));
+                site.given.push(file("conf.d/security.conf", "server_tokens off;"));
+            }
+            Some(1) => {
+                server += "location /v1/api/ { proxy_set_header Upgrade $http_upgrade; \
+                    proxy_pass http://app/api/; }\n";
+            }
+            Some(2) => {
+                let split = "//app;\nlimit_except GET { proxy_pass http://writer; }\n";
+                let mut parts = site.given.iter().chain(&site.withheld);
+                if !server.contains("limit_") && !parts.any(|part| part.text.contains("limit_")) {
+                    server = server.replace("//app;\n", split);
+                }
+            }
+            Some(_) => {
+                server += "}\nserver {\nlisten unix:site.sock; server_name second;\n";
+                server += draw.pick(&SECOND_SERVERS).unwrap();
+            }
         }
         let text = format!("{UPSTREAMS}\nserver {{\nlisten unix:site.sock;\n{server}}}\n");
         site.given.push(Source { name: "site.conf".to_owned(), text });
@@ -163,7 +200,9 @@ impl Nginx {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("main.conf"), MAIN).unwrap();
         for file in site.given.iter().chain(&site.withheld) {
-            fs::write(folder.path().join(&file.name), &file.text).unwrap();
+            let path = folder.path().join(&file.name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, &file.text).unwrap();
         }
 
         let arguments =
@@ -209,6 +248,7 @@ fn requests(draw: &mut Draw) -> Vec<String> {
         for mount in ["", draw.pick(&MOUNTS).unwrap()] {
             requests.extend(["GET", "PUT"].map(|method| format!("{method} {mount}{path}")));
         }
+        requests.push(format!("GET http://second{path}"));
     }
     requests
 }
@@ -267,9 +307,9 @@ fn export_retries(files: &[Source], calls: &[Call]) -> settings::Export {
 }
 
 /// Whether the configuration of a seed gets a patch, or what is wrong with that.
-fn check(seed: u64) -> Result<bool, String> {
+fn check(seed: u64, has_trap: bool) -> Result<bool, String> {
     let draw = &mut Streams::new(Seed(seed)).draw(Purpose::named("test/nginx-sites"), 0, 0);
-    let mut site = Site::draw(draw);
+    let mut site = Site::draw(draw, has_trap);
     let requests = requests(draw);
     let operations = &OPERATIONS[..OPERATIONS.len() - usize::from(draw.below(3) == 0)];
 
@@ -307,6 +347,10 @@ fn check(seed: u64) -> Result<bool, String> {
             return Err(wrong(format!("{request} got `{before}`, and now gets `{after}`")));
         }
 
+        if before == "200 writer" && !patched.shows_fault(request) {
+            return Err(wrong(format!("{request} is repeated at another upstream")));
+        }
+
         let Some(call) = traced(request, before, operations) else { continue };
         assert!(original.shows_fault(request), "seed {seed}: {request}");
         match (patched.shows_fault(request), is_claimed(&call)) {
@@ -319,12 +363,17 @@ fn check(seed: u64) -> Result<bool, String> {
 }
 
 fn assert_patches_hold(seeds: Range<u64>) {
-    let results: Vec<Result<bool, String>> = seeds.map(check).collect();
-    let wrong: Vec<&str> =
-        results.iter().filter_map(|result| result.as_ref().err()).map(String::as_str).collect();
+    let results: Vec<Result<bool, String>> = seeds.clone().map(|seed| check(seed, false)).collect();
+    let with_traps: Vec<_> = seeds.step_by(2).map(|seed| check(seed, true)).collect();
+    let errors = results.iter().chain(&with_traps).filter_map(|result| result.as_ref().err());
+    let wrong: Vec<&str> = errors.map(String::as_str).collect();
     let patched = results.iter().filter(|result| **result == Ok(true)).count();
-    let counts =
-        format!("of {}, {patched} are patched well and {} wrongly", results.len(), wrong.len());
+    let counts = format!(
+        "of {}, {patched} are patched well; with {} traps more, {} are patched wrongly",
+        results.len(),
+        with_traps.len(),
+        wrong.len()
+    );
     println!("{counts}");
     assert!(wrong.is_empty(), "{counts}:\n{}", wrong.join("\n"));
     assert!(2 * patched >= results.len(), "{counts}");
