@@ -91,7 +91,7 @@ fn an_included_file_is_read_where_it_is_included_and_is_not_edited() {
         source("snippets/slow.conf", "proxy_read_timeout 7s;\n"),
         source(
             "site",
-            "server { location / { include /etc/slow.conf;
+            "server { location / { include /etc/snippets/slow.conf;
              proxy_pass http://u:secret@cart:80/; } }",
         ),
     ];
