@@ -345,6 +345,14 @@ fn an_unread_file_of_the_http_block_matters_if_it_sets_timeouts_or_retries() {
     }
 }
 
+#[test]
+fn an_unread_file_of_another_server_may_reach_the_upstream() {
+    let files = site(PASS, "} server { include app.conf;");
+    let export = export_retries_of_reads(&files, &[request("GET /posts")]);
+    assert!(export.files.is_empty() && export.applied.is_empty(), "{export:?}");
+    assert!(export.unsupported[0].reason.contains("`app.conf` was not read"), "{export:?}");
+}
+
 #[cfg(unix)]
 mod real {
     use std::fs;

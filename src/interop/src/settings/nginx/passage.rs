@@ -209,18 +209,28 @@ impl Routes<'_> {
     /// do not show.
     pub(super) fn check_way(&self, route: &Route<'_>, path: &str) -> Result<(), String> {
         let requested = self.requested(route, path).unwrap_or_else(|_| path.to_owned());
-        let journey = self.journey(self.server_of(route), &requested);
+        self.check_way_in(self.server_of(route), &requested)
+    }
+
+    fn check_way_in(&self, server: usize, path: &str) -> Result<(), String> {
+        let journey = self.journey(server, path);
         let unread = journey.visited.iter().find_map(|block| self.blocks[*block].unread);
         unread.map_or(Ok(()), |include| Err(includes::missing(include)))
     }
 
-    /// Fails with cause and fix if, in any server, a path may reach a service through a variable or
-    /// under a condition.
+    /// Fails with cause and fix if, in any server, a path may reach a service through an unread file,
+    /// a variable or a condition.
     pub(super) fn check_other_passes(
         &self,
         service: &Service<'_>,
         path: &str,
     ) -> Result<(), String> {
+        for (position, block) in self.blocks.iter().enumerate() {
+            if block.owner.is_some_and(|owner| owner.word(0) == "server") {
+                self.check_way_in(position, path)?;
+            }
+        }
+
         let hosts: SortedSet<&str> =
             service.routes.iter().map(|(route, _)| host_of(route.pass).0).collect();
         let is_own = |pass| hosts.contains(host_of(pass).0);
