@@ -96,11 +96,6 @@ fn a_balancer_that_leaves_workers_idle_is_worse_just_above_the_capacity() {
     let ended = hms(&bench, &format!("{review}{{surge=1}}"));
     ended.fails(7, &[]);
     assert!(ended.stdout.contains("when the load is just above the capacity"), "{}", ended.stdout);
-
-    // A fourth replica would meet a higher load, and seem to gain nothing.
-    bench.write("lb.cfg", &format!("{three}    server d 127.0.0.1:84 check\n"));
-    let found = hms(&bench, &format!("{review}{{overload=1}} --json")).json();
-    assert!(!found.to_string().contains("\"fault\":\"overload\""), "{found:#}");
 }
 
 #[test]

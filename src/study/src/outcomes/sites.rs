@@ -420,6 +420,40 @@ external = true
     }
 
     #[test]
+    fn both_sides_meet_the_same_overload_although_one_has_more_replicas() {
+        // Either service can be the bottleneck of a case.
+        let with_replicas = |replicas: u32| {
+            let tight = "workers = [1, 4]\nwait = \"600ms\"";
+            let scenario = SHOP
+                .replace("replicas = 2", &format!("replicas = {replicas}\n{tight}"))
+                .replace("external = true", &format!("external = true\n{tight}"));
+            let texts = Texts {
+                scenario: format!("{scenario}[episodes]\noverload = 1"),
+                files: Vec::new(),
+                stack: "version = 1\nextends = \"kubernetes\"".to_owned(),
+            };
+            Inputs::from_texts(texts, Seed(1), Detail::Changes).unwrap()
+        };
+        let [before, after] = [2, 3].map(with_replicas);
+        let touches = Touch::between(before.stack(), shop("", CHANGE).stack());
+        let cache = Cache::new();
+        let table = Table::new(&cache, 1, &|_| true).unwrap();
+        let mut grid = Grid::new(&table, &before, Reach::of(&before, &touches)).unwrap();
+        let sides = [&before, &after].map(|side| grid.side(side).unwrap());
+
+        let mut overloads = choose(&mut grid, sides, &touches).first_cases;
+        overloads.retain(|(site, _)| grid.sites[*site].fault == OVERLOAD);
+        grid.run(&sides, overloads.clone()).unwrap();
+        assert!(!overloads.is_empty());
+        for (site, cases) in overloads {
+            for case in 0..cases {
+                let [old, new] = sides.map(|side| grid.episode(side, site, case).unwrap().text);
+                assert_eq!(old, new);
+            }
+        }
+    }
+
+    #[test]
     fn a_rare_kind_is_tried_unless_its_rate_is_zero_or_nothing_else_fails_in_that_way() {
         let tried = tried("[episodes]\nerrors = 1\ndown = 1\noutage = 0");
         let has = |kind: EpisodeKind| kind.cells().iter().any(|cell| tried.contains(cell));
