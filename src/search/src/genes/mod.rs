@@ -19,6 +19,7 @@ mod gene;
 mod groups;
 mod overlaps;
 pub(crate) mod rules;
+mod scopes;
 pub(crate) mod space;
 pub(crate) mod traced;
 pub(crate) mod wanted;
