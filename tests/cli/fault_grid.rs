@@ -90,10 +90,7 @@ fn a_balancer_that_leaves_workers_idle_is_worse_just_above_the_capacity() {
     hms(&bench, "import spans.csv lb.cfg --patience 3s --out my.toml").ok();
     bench.write("lb.cfg", &format!("{three}    balance random(1)\n"));
 
-    // Most surges of a fixed factor are below the capacity, or far above it.
-    let review = "review my.toml --with lb.cfg --set episodes=";
-    hms(&bench, &format!("{review}{{surge=1,overload=0}}")).ok();
-    let ended = hms(&bench, &format!("{review}{{surge=1}}"));
+    let ended = hms(&bench, "review my.toml --with lb.cfg --set episodes={surge=1}");
     ended.fails(7, &[]);
     assert!(ended.stdout.contains("when the load is just above the capacity"), "{}", ended.stdout);
 }
