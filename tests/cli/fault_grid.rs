@@ -96,6 +96,17 @@ fn a_balancer_that_leaves_workers_idle_is_worse_just_above_the_capacity() {
 }
 
 #[test]
+fn a_second_replica_is_not_worse_for_being_on_a_second_host_that_can_pause() {
+    let single = PODS.replace("replicas: 2", "replicas: 1");
+    let bench = imported(&[("pods.yaml", &format!("{single}---\n{SERVICE}"))]);
+    bench.write("pods.yaml", &format!("{PODS}---\n{SERVICE}"));
+    for seed in 1..=4 {
+        let review = "review my.toml --with pods.yaml --set episodes={stall=1}";
+        hms(&bench, &format!("{review} --seed {seed}")).ok();
+    }
+}
+
+#[test]
 fn slow_checks_last_long_enough_for_the_changed_probe_to_act() {
     let bench = imported(&[("spans.csv", &spans("maps")), ("pods.yaml", PODS)]);
     let finding = harm(&bench, "pods.yaml", &PODS.replace("Seconds: 8", "Seconds: 1"));

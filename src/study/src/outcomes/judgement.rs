@@ -102,6 +102,8 @@ pub enum Occasion {
     Idle,
     /// A rare fault that takes out all replicas of a service, which gets a new health check.
     Outage,
+    /// A rare fault of a random host or zone, where the number of replicas changes.
+    Spread,
 }
 
 /// How bad a difference is.
@@ -193,7 +195,7 @@ impl Figure {
     /// The least mean rise that is worse, from a baseline with this mean.
     pub fn worse_from(self, occasion: Occasion, before: f64) -> f64 {
         match (self, occasion) {
-            (Figure::Errors, Occasion::Fault | Occasion::Idle) => {
+            (Figure::Errors, Occasion::Fault | Occasion::Idle | Occasion::Spread) => {
                 FAULT_ERRORS.max(RISE * before.min(1.0 - before))
             }
             // Every health check needs some seconds to admit a replica again. If that counted as
@@ -203,6 +205,9 @@ impl Figure {
             (Figure::Errors, _) => before.clamp(EVERYDAY_ERRORS, FAULT_ERRORS).max(RISE * before),
             (Figure::DuplicateWrites, _) => DUPLICATES.max(RISE * before),
             (Figure::Latency, Occasion::Calm) => EVERYDAY_SLOWDOWN.ln(),
+            // With more replicas, a host has one more often, but a smaller share of the requests.
+            // As many requests are late, but a percentile sees only the cases.
+            (Figure::Latency, Occasion::Spread) => f64::INFINITY,
             (Figure::Latency, _) => FAULT_SLOWDOWN.ln(),
             // Without a fault, there is nothing to recover from.
             (Figure::Collapse, Occasion::Calm) => f64::INFINITY,

@@ -182,6 +182,10 @@ impl<'g, 'a> Chooser<'g, 'a> {
         if is_own && kind.part() == Some(Part::Service) && self.gets_a_check(&site) {
             site.occasion = Occasion::Outage;
         }
+        let changes_replicas = self.touches.iter().any(|touch| touch.key == Key::Replicas.name());
+        if kind.part() == Some(Part::Host) && changes_replicas {
+            site.occasion = Occasion::Spread;
+        }
 
         // A boot or a start would last into the end of a short run, and look like a collapse.
         let restarts = is_own && matches!(kind, EpisodeKind::HostDown | EpisodeKind::Outage);
