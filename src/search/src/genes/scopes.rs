@@ -151,10 +151,7 @@ impl Space {
 }
 
 /// The value that all these calls have; `None` if they differ.
-pub(super) fn common_value(
-    members: &BTreeSet<usize>,
-    present: &[Option<Value>],
-) -> Option<Option<Value>> {
+fn common_value(members: &BTreeSet<usize>, present: &[Option<Value>]) -> Option<Option<Value>> {
     let first = present[*members.first()?];
     members.iter().all(|call| present[*call] == first).then_some(first)
 }

@@ -3,7 +3,7 @@
 //! A genome is sparse: [`Changes`] holds only the [`Gene`]s that differ from the baseline, so that
 //! a candidate is a list that a person can apply.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hms_inputs::Inputs;
@@ -18,7 +18,6 @@ use super::attempts::KnownAttempts;
 use super::dial::Dial;
 use super::difference::Difference;
 pub use super::gene::Gene;
-use super::scopes::common_value;
 use super::workloads::Workload;
 use super::{attempts, groups, traced};
 

@@ -311,7 +311,7 @@ impl Locations<'_> {
         needs: &mut [Need<'_>],
         tested: &[SortedSet<usize>],
     ) {
-        for directive in 0..MODELLED.len() {
+        for (directive, tested) in tested.iter().enumerate() {
             let mut concerned = needs.iter().filter(|need| need.depends_on(directive));
             let first = concerned.next().or(needs.first());
             let mut common =
@@ -321,7 +321,7 @@ impl Locations<'_> {
 
             // A location within this one would inherit the value, and might then repeat its writes.
             if common.is_some()
-                && let Err(reason) = self.check_heirs(route, directive, &tested[directive])
+                && let Err(reason) = self.check_heirs(route, directive, tested)
             {
                 common = None;
                 for need in needs.iter_mut().filter(|need| !need.target.is_operation()) {
