@@ -3,16 +3,14 @@
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from app_plan import CATALOG, FAULTS
+from app_plan import FAULTS
 from app_testbed import LAG_MAX, Measurement
 from report import RISE_MAX, Advice, Prediction, table
 from system import Fault
 
 GAIN_MIN = 0.2
 """The share by which a patch must lower the errors of the replica faults."""
-REPLICA_FAULTS = tuple(
-    fault for fault in FAULTS if fault.tier == CATALOG.name and fault.replica is not None
-)
+REPLICA_FAULTS = tuple(fault for fault in FAULTS if fault.kind in ("down", "hang", "cut-off"))
 
 
 @dataclass(frozen=True)
