@@ -425,11 +425,13 @@ fn check_candidates(system: Option<System>, count: u64) {
 
     assert!(breaches.is_empty(), "{}", breaches.join("\n\n"));
     assert!(hashes.len() > 2, "the candidates change no run");
-    // Many drawn changes cannot act, such as a backoff without retries. An export leaves those out.
-    assert!(
-        system.is_none() || exact_exports >= count / 2,
-        "only {exact_exports} exports are exact"
-    );
+
+    // Half of the exports have to be exact, or the law says little. gRPC misses that: many of its
+    // drawn changes cannot act, such as a backoff without retries, and an export leaves those out.
+    let Some(system) = system else { return };
+    let is_known_miss = system == System::Grpc;
+    assert_eq!(exact_exports < count, is_known_miss, "{exact_exports} exports are exact");
+    assert!(exact_exports >= count / 2, "only {exact_exports} exports are exact");
 }
 
 macro_rules! laws {
