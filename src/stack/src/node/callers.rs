@@ -12,7 +12,7 @@ use hms_machine::{
 };
 
 use super::Cx;
-use super::calls::Calls;
+use super::calls::{Calls, SWEEP_EVERY};
 use super::cluster_view::ClusterView;
 use super::deadlines::Earliest;
 use crate::balancing::Pool;
@@ -48,6 +48,10 @@ pub(crate) struct Callers {
     /// than its route says.
     rerouted: bool,
     samples: CallSamples,
+    /// Whether the failures from the start of the cluster are still to be forgotten.
+    forgets_start: bool,
+    /// When abandoned calls are removed next.
+    sweep_at: Instant,
 }
 
 /// Calls that share their state.
@@ -91,6 +95,8 @@ impl Callers {
             routes: VecMap::new(),
             rerouted: false,
             samples: CallSamples::default(),
+            forgets_start: false,
+            sweep_at: now.saturating_add(SWEEP_EVERY),
         }
     }
 
@@ -120,8 +126,27 @@ impl Callers {
 
     /// Routes an attempt of a call.
     pub(crate) fn begin(&mut self, call: Call, view: ClusterView<'_>, cx: &mut Cx<'_>) {
+        if self.forgets_start || self.sweep_at <= cx.now {
+            self.tidy_up(view, cx);
+        }
         let (calls, configuration, _) = self.select(call.id, call.service, view.directory, cx);
         calls.begin(call, ClusterView { configuration, ..view }, cx);
+    }
+
+    /// Removes abandoned calls and forgets the failures of the start, as far as that is due. All
+    /// groups do so together, so that a call does not depend on which other callees share its group.
+    #[cold]
+    fn tidy_up(&mut self, view: ClusterView<'_>, cx: &mut Cx<'_>) {
+        if self.sweep_at <= cx.now {
+            self.sweep_at = cx.now.saturating_add(SWEEP_EVERY);
+            self.groups.iter_mut().for_each(|group| group.calls.remove_abandoned(cx.now));
+        }
+
+        if std::mem::take(&mut self.forgets_start) {
+            for Group { calls, configuration, .. } in &mut self.groups {
+                calls.forget_failures(ClusterView { configuration, ..view }, cx);
+            }
+        }
     }
 
     /// An attempt has ended.
@@ -230,7 +255,7 @@ impl Callers {
 
     /// The start of the cluster is over.
     pub(crate) fn cluster_started(&mut self) {
-        self.groups.iter_mut().for_each(|group| group.calls.forgets_start = true);
+        self.forgets_start = true;
     }
 
     /// Whether every breaker is closed.

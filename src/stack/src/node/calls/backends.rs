@@ -171,7 +171,7 @@ impl Calls {
 
     /// Closes breakers, readmits replicas and refills budgets.
     #[cold]
-    pub(super) fn forget_failures(&mut self, view: ClusterView<'_>, cx: &mut Cx<'_>) {
+    pub(crate) fn forget_failures(&mut self, view: ClusterView<'_>, cx: &mut Cx<'_>) {
         let now = cx.now;
         self.breakers.forget_failures(now, |key, transition| {
             super::record_transition(key, Some(transition), cx)

@@ -37,7 +37,7 @@ use backends::record_health;
 use callee::{Callee, Callees, Dispatched};
 
 /// How often abandoned calls are removed; this is checked when another call begins.
-const SWEEP_EVERY: Duration = Duration::from_secs(5);
+pub(super) const SWEEP_EVERY: Duration = Duration::from_secs(5);
 
 /// The calls of a node.
 #[derive(Clone, Debug)]
@@ -57,12 +57,8 @@ pub(crate) struct Calls {
     hedges: SortedSet<(Instant, CallId)>,
     /// When the next active health check is due or times out.
     check_at: Option<Instant>,
-    /// Whether the failures from the start of the cluster are still to be forgotten.
-    pub(super) forgets_start: bool,
     /// Calls that were given up because the agents that worked on them crashed.
     quarantine: Quarantine,
-    /// When abandoned calls are removed next.
-    sweep_at: Instant,
 }
 
 /// A call in progress.
@@ -108,9 +104,7 @@ impl Calls {
             open: IdMap::default(),
             hedges: SortedSet::new(),
             check_at: None,
-            forgets_start: false,
             quarantine: Quarantine::default(),
-            sweep_at: now.saturating_add(SWEEP_EVERY),
         }
     }
 
@@ -127,13 +121,6 @@ impl Calls {
     /// Routes an attempt of a call.
     pub(crate) fn begin(&mut self, call: Call, view: ClusterView<'_>, cx: &mut Cx<'_>) {
         cx.charge(Component::Breaker);
-        if self.sweep_at <= cx.now {
-            self.sweep_at = cx.now.saturating_add(SWEEP_EVERY);
-            self.remove_abandoned(cx.now);
-        }
-        if std::mem::take(&mut self.forgets_start) {
-            self.forget_failures(view, cx);
-        }
         if self.callees.get_mut(call.service).is_none() {
             self.callees.add(Callee::new(call.service, self.zone, self.booted, view, cx));
             self.schedule_checks();
@@ -346,7 +333,7 @@ impl Calls {
     /// Removes calls whose retry never came and calls whose end was never reported: their caller
     /// has crashed.
     #[cold]
-    fn remove_abandoned(&mut self, now: Instant) {
+    pub(super) fn remove_abandoned(&mut self, now: Instant) {
         let over = |open: &OpenCall| {
             if open.in_flight.is_empty() {
                 open.deadline
