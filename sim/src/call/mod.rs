@@ -373,6 +373,11 @@ impl<Note: Copy + Default> CallMachine<Note> {
         self.under_way.iter().flatten().find(|attempt| attempt.ordinal == ordinal)
     }
 
+    /// When the oldest attempt that is under way was sent.
+    pub(crate) fn first_sent(&self) -> Option<Instant> {
+        self.under_way.iter().flatten().map(|attempt| attempt.sent).min()
+    }
+
     /// The replica and the ordinal of each attempt that is under way.
     pub fn destinations(&self) -> [Option<(AgentId, u32)>; PARALLEL_MAX] {
         self.under_way

@@ -72,6 +72,7 @@ pub(crate) struct Agent {
     /// CPU time of the work that it has done since its autoscaler last measured.
     pub(super) cpu_used: Duration,
     pub(super) inbound: super::sidecars::Inbound,
+    pub(super) under_way: super::footprint::UnderWay,
 }
 
 /// The identity of an instance.

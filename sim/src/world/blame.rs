@@ -16,6 +16,7 @@ impl<M: Machine> World<M> {
         let call = &mut self.calls[key];
         let service = call.service();
         call.blame = Some(Blame::new(service, not_sent.reason));
+        call.footprint(&mut self.recorder.footprint).is_held_back = true;
         // A call that is put off is asked about again, and counts then.
         if call.counts()
             && !not_sent.is_put_off()

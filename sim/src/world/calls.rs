@@ -195,6 +195,7 @@ impl<M: Machine> World<M> {
         if poison || self.is_doomed_by_outage(service, trace, policy.retries, useful_until) {
             self.note_doomed(caller, service, started);
         }
+        self.note_call_began(service, operation);
         let (source, replica) = match caller {
             Caller::Client { load, .. } => (CallSource::Load(load), None),
             Caller::Job(job) => self.source_of(self.jobs[job].instance),
@@ -374,6 +375,7 @@ impl<M: Machine> World<M> {
         }
         let CallSpec { service, site, trace, content, priority, .. } =
             *self.calls[key].machine.spec();
+        self.note_attempt_sent(service, attempt.agent);
         if let Some(traffic) = &mut self.recorder.traffic {
             traffic.counts(kernel.now(), site.caller, service).attempts += 1;
             self.calls[key].attempts += 1;
@@ -426,8 +428,11 @@ impl<M: Machine> World<M> {
         let is_up = self.nodes[attempt.node.index()].machine.is_some();
         let is_cut_off = !self.network.reachable(now, call.node, attempt.node)
             || !self.network.reachable(now, attempt.node, call.node);
-        let can_connect = is_up && !is_cut_off;
-        if can_connect || !call.machine.cannot_connect(attempt.ordinal) {
+        if is_up && !is_cut_off {
+            return false;
+        }
+        call.footprint(&mut self.recorder.footprint).is_unreachable = true;
+        if !call.machine.cannot_connect(attempt.ordinal) {
             return false;
         }
         let blame =
@@ -493,8 +498,11 @@ impl<M: Machine> World<M> {
         let ending = AttemptEnding { call: call_id(key), ordinal, outcome: seen, origin };
         let destinations = call.machine.destinations();
         let Some((attempt, end)) = call.machine.end(ending, now, local_deadline) else { return };
+        let footprint = call.footprint(&mut self.recorder.footprint);
+        footprint.note_attempt(end.attempt, end.elapsed, seen, origin);
         for (agent, other) in destinations.into_iter().flatten() {
             if end.last || other == ordinal {
+                self.note_attempt_over(agent);
                 self.leave_sidecar(agent, (key, other), kernel);
             }
         }

@@ -38,6 +38,7 @@ impl<M: Machine> World<M> {
     pub(super) fn end_call(&mut self, key: CallKey, ending: Ending, kernel: &mut Kernel) {
         let Some(call) = self.calls.remove(key) else { return };
         kernel.free_timer(call.timer);
+        self.note_call_ended(&call, ending == Ending::Failed, kernel.now());
         if let Some(traffic) = &mut self.recorder.traffic {
             let caller = call.machine.spec().site.caller;
             let callee = call.service();

@@ -73,6 +73,9 @@ impl<M: Machine> World<M> {
                 self.feed_input(node, Input::PersistFailed { token }, kernel)
             }
             Task::Agent { agent, event } => {
+                if let AgentEvent::Probed { ok, .. } = event {
+                    self.note_probe_ended(agent, ok, kernel.now());
+                }
                 self.feed_input(node, Input::Agent { agent, event }, kernel)
             }
             Task::Measure => self.measured(node, kernel),

@@ -45,6 +45,7 @@ impl<M: Machine> World<M> {
         probe: Probe,
         kernel: &mut Kernel,
     ) {
+        self.note_probe_sent(agent, kernel.now());
         let Some(id) = self.instance_at(agent, node) else { return };
         let agent = &self.instances[id.index()];
         if agent.process == Process::Down {

@@ -334,6 +334,8 @@ pub struct Recorder {
     pub reasons: Reasons,
     /// The state of services while requests failed.
     pub symptoms: Symptoms,
+    /// For each service, how near its calls and probes have come to any limit.
+    pub footprint: Vec<super::ServiceFootprint>,
     /// Calls between services over time; recorded only if it is set before the run.
     pub traffic: Option<Box<Traffic>>,
     /// What has happened since the start, warm-up included.
@@ -447,6 +449,7 @@ impl Recorder {
             request_log: RequestLog::default(),
             reasons: Reasons::new(Instant::ZERO + warmup),
             symptoms: Symptoms::default(),
+            footprint: super::footprint::empty(scenario),
             traffic: None,
             total: Requests::default(),
             shed: 0,

@@ -12,8 +12,7 @@ use hms_machine::Seed;
 use hms_scenario::Document;
 use hms_scenario::model::Scenario;
 use hms_stack::Configuration;
-use hms_trial::settings::effective_scenario;
-use hms_trial::{Detail, StackText, Trial};
+use hms_trial::{Detail, Prepared, StackText, Trial};
 
 use crate::input_files::{StackSource, read, read_stack_text, set_from, stack_text_at};
 use crate::text_files::read_text;
@@ -71,13 +70,10 @@ pub struct SideFile {
 /// Everything that decides what happens in a run.
 #[derive(Clone, Debug)]
 pub struct Inputs {
-    stated_scenario: Arc<Scenario>,
-    /// With the stack's overrides applied.
-    scenario: Arc<Scenario>,
+    prepared: Arc<Prepared>,
     scenario_text: Arc<str>,
     files: Arc<[SideFile]>,
     scenario_digest: Arc<ScenarioDigest>,
-    stack: Configuration,
     stack_text: Arc<str>,
     seed: Seed,
     detail: Detail,
@@ -187,14 +183,11 @@ impl Inputs {
         let stack_text = hms_trial::render_stack(&stack);
         let scenario_digest = ScenarioDigest::new(&text, &files);
         let digest = scenario_digest.with_stack(&stack_text);
-        let stated_scenario = Arc::new(document.scenario);
         Inputs {
-            scenario: effective_scenario(&stated_scenario, &stack),
-            stated_scenario,
+            prepared: Arc::new(Prepared::new(Arc::new(document.scenario), stack)),
             scenario_text: text.into(),
             files: files.into(),
             scenario_digest: Arc::new(scenario_digest),
-            stack,
             stack_text: stack_text.into(),
             seed,
             detail,
@@ -216,10 +209,8 @@ impl Inputs {
     pub fn with_stack(&self, stack: Configuration) -> Inputs {
         let stack_text = hms_trial::render_stack(&stack);
         let digest = self.scenario_digest.with_stack(&stack_text);
-        let scenario = effective_scenario(&self.stated_scenario, &stack);
         Inputs {
-            scenario,
-            stack,
+            prepared: Arc::new(Prepared::new(Arc::clone(self.stated_scenario()), stack)),
             stack_text: stack_text.into(),
             digest,
             run_id: run_id(digest, self.seed),
@@ -265,10 +256,7 @@ impl Inputs {
 
     /// What is run.
     pub fn trial(&self) -> Trial {
-        Trial {
-            detail: self.detail,
-            ..Trial::new(Arc::clone(&self.stated_scenario), self.stack.clone(), self.seed)
-        }
+        Trial { detail: self.detail, ..self.prepared.trial(self.seed) }
     }
 
     /// Digest of the scenario's meaning (not its formatting), its files, the stack and the seed: 32
@@ -277,20 +265,30 @@ impl Inputs {
         &self.run_id
     }
 
+    /// A digest of the scenario and its files alone. With the seed, it names a case.
+    pub fn scenario_digest(&self) -> [u8; 32] {
+        self.scenario_digest.alone().into()
+    }
+
+    /// A digest of all that the run's id covers but the seed.
+    pub fn digest(&self) -> [u8; 32] {
+        self.digest.into()
+    }
+
     /// The resolved scenario as its file states it, whatever the stack overrides.
     pub fn stated_scenario(&self) -> &Arc<Scenario> {
-        &self.stated_scenario
+        self.prepared.stated_scenario()
     }
 
     /// The objectives that the scenario names for a search.
     pub fn objectives_of_scenario(&self) -> Vec<String> {
-        self.scenario.objectives.clone()
+        self.scenario().objectives.clone()
     }
 
     /// The resolved scenario, with the timeouts, retries and replicas that the stack's overrides
     /// set. Its ranges and its episode are drawn only in [`Inputs::trial`].
     pub fn scenario(&self) -> &Arc<Scenario> {
-        &self.scenario
+        self.prepared.scenario()
     }
 
     /// The scenario's text, overrides included.
@@ -310,7 +308,7 @@ impl Inputs {
 
     /// The stack configuration.
     pub fn stack(&self) -> &Configuration {
-        &self.stack
+        self.prepared.stack()
     }
 
     /// The stack configuration as text, with every default.
@@ -470,6 +468,14 @@ impl ScenarioDigest {
         if behaviors.contains(&1) && stack.contains("\npre_stop_seconds = ") {
             add(b"behavior");
             add(behaviors);
+        }
+        hasher.finalize()
+    }
+
+    fn alone(&self) -> blake3::Hash {
+        let mut hasher = self.hasher.clone();
+        for part in [&self.stated, &self.overruled, &self.behaviors] {
+            add_part(&mut hasher, part);
         }
         hasher.finalize()
     }

@@ -237,6 +237,13 @@ impl Configuration {
         changed
     }
 
+    /// The rules of retries among [`Configuration::with_settings`], which take far less time alone.
+    pub fn retry_with(&self, settings: &Settings) -> RetryConfiguration {
+        let mut retry = self.retry;
+        retry.walk(&mut Assign::new(settings));
+        retry
+    }
+
     /// The script, if it takes this decision.
     #[inline]
     pub fn script_for(&self, decision: Decision) -> Option<&Script> {

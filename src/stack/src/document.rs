@@ -51,6 +51,17 @@ pub fn parameters(configuration: &Configuration) -> Vec<(Tunable, Value)> {
     all
 }
 
+/// The value of one parameter.
+pub fn parameter(configuration: &Configuration, name: &str) -> Option<Value> {
+    let mut found = None;
+    configuration.clone().walk(&mut Each(&mut |tunable, value| {
+        if tunable.name == name {
+            found = Some(*value);
+        }
+    }));
+    found
+}
+
 /// A value as documents hold it.
 pub fn setting(value: Value) -> Setting {
     match value {

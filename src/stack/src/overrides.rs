@@ -408,19 +408,14 @@ impl Overrides {
     }
 
     /// A number for the settings of a call. Calls with equal settings have the same one.
-    pub(crate) fn number_of_call(
-        &self,
-        caller: CallSource,
-        callee: ServiceId,
-        operation: u32,
-    ) -> usize {
+    pub fn number_of_call(&self, caller: CallSource, callee: ServiceId, operation: u32) -> usize {
         let Some(resolved) = &self.resolved else { return 0 };
         let (row, column) = resolved.cell(caller, callee, operation);
         resolved.calls[row].get(column).copied().unwrap_or(0)
     }
 
     /// The settings that [`Overrides::number_of_call`] has given this number.
-    pub(crate) fn numbered_settings(&self, number: usize) -> Settings {
+    pub fn numbered_settings(&self, number: usize) -> Settings {
         self.resolved
             .as_ref()
             .map_or_else(Settings::new, |resolved| resolved.distinct[number].clone())

@@ -18,6 +18,7 @@
 
 pub mod canary;
 pub mod checkers;
+pub mod cone;
 mod cost;
 mod diagnosis;
 mod entries;
@@ -29,6 +30,7 @@ mod literal;
 mod objectives;
 mod overdue;
 pub mod planner;
+mod prepared;
 mod reasons;
 mod recovery;
 pub mod scaled;
@@ -72,6 +74,7 @@ pub use objectives::{
     DEFINITIONS, Definition, Figure, Missing, Objective, ObjectiveKind, Scaling, Unit,
 };
 pub use overdue::omitted_requests;
+pub use prepared::Prepared;
 pub use reasons::{ReasonRow, Subject};
 pub use recovery::Recovery;
 pub use settling::is_stationary;
@@ -165,7 +168,11 @@ pub struct Outcome {
 
 /// The stack as nodes run it. Its overrides are resolved, and every component is on that another
 /// component needs, or that the scenario's pushes and leases need.
-pub fn effective_stack(scenario: &Scenario, mut stack: Configuration) -> Configuration {
+pub fn effective_stack(scenario: &Scenario, stack: Configuration) -> Configuration {
+    settings::resolve(scenario, with_needed_components(scenario, stack))
+}
+
+fn with_needed_components(scenario: &Scenario, mut stack: Configuration) -> Configuration {
     let has_push = scenario.faults.iter().any(|fault| fault.kind.push().is_some());
     if has_push && !stack.rollout.enabled && !settings::replaces_pods(scenario, &stack) {
         stack.rollout.enabled = true;
@@ -176,25 +183,14 @@ pub fn effective_stack(scenario: &Scenario, mut stack: Configuration) -> Configu
         }
     }
     stack.coordination.enabled |= scenario.services.iter().any(|service| service.lease.is_some());
-    settings::resolve(scenario, stack.with_prerequisites())
+    stack.with_prerequisites()
 }
 
 impl Trial {
     /// A trial with default detail, with the [`effective_stack`], and with the scenario as the
     /// seed draws it and the stack's overrides then change it.
     pub fn new(scenario: Arc<Scenario>, stack: Configuration, seed: Seed) -> Self {
-        let scenario = scenario.drawn(seed).map_or(scenario, Arc::new);
-        let scenario = settings::effective_scenario(&scenario, &stack);
-        let stack = effective_stack(&scenario, stack);
-        Trial {
-            scenario,
-            stack,
-            seed,
-            detail: Detail::Changes,
-            queue: QueueKind::default(),
-            schedule: None,
-            ends_when_settled: false,
-        }
+        Prepared::new(scenario, stack).trial(seed)
     }
 
     /// The faults that it will meet, without a run.
@@ -294,6 +290,9 @@ impl Trial {
         }
         simulation.run_interruptible(&limits, should_stop)?;
         show(simulation.now(), simulation.events());
+
+        let now = simulation.now();
+        simulation.model.complete_footprint(now);
         Ok(self.read(simulation))
     }
 

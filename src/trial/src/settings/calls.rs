@@ -4,8 +4,9 @@
 use hms_machine::protocol::Wire;
 use hms_machine::{CallSource, Duration, Ratio, ServiceId};
 use hms_scenario::model::{Backoff, CallPolicy, Proxy, Scenario, Service};
+use hms_stack::overload::RetryConfiguration;
 use hms_stack::overrides::{
-    CONNECT_TIMEOUT, CallNames, DEADLINE, Resolved, SCENARIO_SETTINGS, Settings, TIMEOUT,
+    CONNECT_TIMEOUT, CallNames, DEADLINE, Resolved, SCENARIO_SETTINGS, Scope, Settings, TIMEOUT,
 };
 use hms_stack::{Configuration, Value};
 
@@ -41,12 +42,28 @@ enum Position {
 
 /// The calls of the loads, one for each operation of their mix, and then those of the services.
 pub(super) fn all(scenario: &Scenario) -> Vec<StatedCall<'_>> {
+    from_callers(scenario, None)
+}
+
+/// The first of [`all`] calls that is in a scope.
+pub(super) fn first_in<'a>(scenario: &'a Scenario, scope: &Scope) -> Option<StatedCall<'a>> {
+    let Scope::Calls { from, .. } = scope else { return None };
+    from_callers(scenario, from.as_deref()).into_iter().find(|call| scope.includes(call.names))
+}
+
+/// The calls of the loads and services of one name, or else of all.
+fn from_callers<'a>(scenario: &'a Scenario, only: Option<&str>) -> Vec<StatedCall<'a>> {
     let names = |from, callee: ServiceId, operation: usize| {
         let callee = &scenario.services[callee.index()];
         CallNames { from, to: &callee.name, operation: &callee.operations[operation].name }
     };
+    let is_wanted = |name: &str| only.is_none_or(|wanted| wanted == name);
+
     let mut calls = Vec::new();
     for (load, caller) in scenario.loads.iter().enumerate() {
+        if !is_wanted(&caller.name) {
+            continue;
+        }
         calls.extend(caller.mix.iter().enumerate().map(|(part, called)| StatedCall {
             names: names(caller.name.as_str(), caller.service, called.operation),
             policy: caller.policy_of(called.operation),
@@ -59,6 +76,9 @@ pub(super) fn all(scenario: &Scenario) -> Vec<StatedCall<'_>> {
         }));
     }
     for (service, caller) in scenario.services.iter().enumerate() {
+        if !is_wanted(&caller.name) {
+            continue;
+        }
         for (operation, own) in caller.operations.iter().enumerate() {
             calls.extend(own.calls.iter().enumerate().map(|(call, stated)| StatedCall {
                 names: names(caller.name.as_str(), stated.service, stated.operation),
@@ -97,6 +117,22 @@ pub(super) fn apply(stated: &Scenario, stack: &Configuration, changed: &mut Scen
     }
 }
 
+/// Gives the calls of a case the policies that they have in another version of its scenario.
+pub(super) fn copy_policies(from: &Scenario, case: &mut Scenario) {
+    for (load, source) in case.loads.iter_mut().zip(&from.loads) {
+        load.policy.clone_from(&source.policy);
+        for (part, source) in load.mix.iter_mut().zip(&source.mix) {
+            part.policy.clone_from(&source.policy);
+        }
+    }
+
+    let operations = case.services.iter_mut().flat_map(|service| &mut service.operations);
+    let calls = operations.flat_map(|operation| &mut operation.calls);
+    for (call, source) in calls.zip(from.services.iter().flat_map(Service::calls)) {
+        call.policy.clone_from(&source.policy);
+    }
+}
+
 impl StatedCall<'_> {
     pub(super) fn wire(&self) -> Wire {
         Wire { is_direct: self.is_direct, ..self.service.wire(self.operation) }
@@ -112,7 +148,7 @@ impl StatedCall<'_> {
         let settings = self.settings(stack);
         let policy = self.policy_under(stack, &settings);
         let set = settings.get(name).copied();
-        match (name, own_backoff(&policy, &stack.with_settings(&settings))) {
+        match (name, own_backoff(&policy, &stack.retry_with(&settings))) {
             _ if name == TIMEOUT.name => Some(Value::Duration(policy.timeout)),
             _ if name == CONNECT_TIMEOUT.name => policy.connect_timeout.map(Value::Duration),
             _ if name == DEADLINE.name => {
@@ -133,7 +169,7 @@ impl StatedCall<'_> {
     pub(super) fn add_to(&self, resolved: &mut Resolved, stack: &Configuration) {
         let mut settings = self.settings(stack);
         systems::add_consequences(stack, &self.wire(), &mut settings);
-        let has_own_backoff = own_backoff(self.policy, &stack.with_settings(&settings)).is_some();
+        let has_own_backoff = own_backoff(self.policy, &stack.retry_with(&settings)).is_some();
         settings.retain(|name, value| match (*name, *value) {
             // The call's retries are the limit. The stack's own number only must not be in their
             // way.
@@ -168,7 +204,7 @@ impl StatedCall<'_> {
         {
             policy.retries = Some(attempts.saturating_sub(1));
         }
-        if let Some(backoff) = own_backoff(&policy, &stack.with_settings(settings)) {
+        if let Some(backoff) = own_backoff(&policy, &stack.retry_with(settings)) {
             let changed = backoff_under(backoff, settings);
             if changed != backoff {
                 policy.backoff = Some(changed);
@@ -199,21 +235,24 @@ impl StatedCall<'_> {
     /// The attempts that the scenario and the stack allow if no override sets their number.
     fn attempts_without_override(&self, stack: &Configuration, settings: &Settings) -> u32 {
         let stated = self.policy.retries.map(|retries| retries.saturating_add(1));
-        let merged = stack.with_settings(settings);
-        if merged.retry.enabled {
-            let fallback_steps =
-                merged.fallback.chain().steps().filter(|step| step.calls_again()).count() as u32;
-            let unstated = stack.retry.own_attempts().unwrap_or(1 + fallback_steps);
-            stated.map_or(unstated, |stated| stated.min(stack.retry.attempts))
-        } else {
-            stated.unwrap_or(1)
+        if !stack.retry_with(settings).enabled {
+            return stated.unwrap_or(1);
+        }
+
+        let with_fallback_steps = || {
+            let chain = stack.with_settings(settings).fallback.chain();
+            1 + chain.steps().filter(|step| step.calls_again()).count() as u32
+        };
+        match stated {
+            Some(stated) => stated.min(stack.retry.attempts),
+            None => stack.retry.own_attempts().unwrap_or_else(with_fallback_steps),
         }
     }
 }
 
 /// The caller's own backoff, if it applies in place of the stack's.
-pub(super) fn own_backoff(policy: &CallPolicy, stack: &Configuration) -> Option<Backoff> {
-    if stack.retry.enabled { policy.backoff } else { Some(policy.backoff.unwrap_or_default()) }
+pub(super) fn own_backoff(policy: &CallPolicy, rules: &RetryConfiguration) -> Option<Backoff> {
+    if rules.enabled { policy.backoff } else { Some(policy.backoff.unwrap_or_default()) }
 }
 
 /// A caller's own backoff with the values that overrides set. The end that is not set gives way to

@@ -275,7 +275,7 @@ fn conflicts_of_call(call: &StatedCall<'_>, stack: &Configuration) -> Vec<Mistak
     let mut conflicts = merged.conflicts();
     // The stack's backoff does not apply to a caller with its own, so only two overrides can
     // contradict each other there.
-    if calls::own_backoff(call.policy, &merged).is_some()
+    if calls::own_backoff(call.policy, &merged.retry).is_some()
         && !(settings.contains_key(PAUSE) && settings.contains_key(PAUSE_MAX))
     {
         conflicts.retain(|conflict| {

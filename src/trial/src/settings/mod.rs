@@ -75,10 +75,7 @@ pub fn effective(
         return None;
     }
     match scope {
-        Scope::Calls { .. } => {
-            let call = calls::all(scenario).into_iter().find(|call| scope.includes(call.names))?;
-            call.effective(stack, name)
-        }
+        Scope::Calls { .. } => calls::first_in(scenario, scope)?.effective(stack, name),
         Scope::Service(service) => {
             let service = scenario.services.iter().find(|known| known.name == *service)?;
             let set = stack.overrides.of_service(&service.name).get(name).copied();
@@ -90,8 +87,7 @@ pub fn effective(
 /// Whether a setting can change anything for the first call of a scope, given its protocol, its
 /// method and the proxy that it passes.
 pub fn can_act(scenario: &Scenario, stack: &Configuration, scope: &Scope, name: &str) -> bool {
-    let call = calls::all(scenario).into_iter().find(|call| scope.includes(call.names));
-    call.is_some_and(|call| {
+    calls::first_in(scenario, scope).is_some_and(|call| {
         systems::can_act(stack, &call.wire(), &stack.overrides.of_call(call.names), name)
     })
 }
@@ -131,18 +127,45 @@ pub fn effective_scenario(scenario: &Arc<Scenario>, stack: &Configuration) -> Ar
     }
     let mut changed = Scenario::clone(scenario);
     calls::apply(scenario, stack, &mut changed);
-    for (index, service) in changed.services.iter_mut().enumerate() {
-        service.server.deployment = systems::deployment(scenario, stack, service);
+    apply_to_services(stack, &mut changed);
+    Arc::new(changed)
+}
+
+/// The same for a case that was drawn from a scenario. No seed changes a call, so the policies are
+/// those of that scenario's `effective` version.
+pub(crate) fn effective_case(
+    mut case: Scenario,
+    effective: &Scenario,
+    stack: &Configuration,
+) -> Scenario {
+    calls::copy_policies(effective, &mut case);
+    apply_to_services(stack, &mut case);
+    case
+}
+
+/// Gives each service the deployment, the autoscaler and the replicas that it has under a stack.
+fn apply_to_services(stack: &Configuration, scenario: &mut Scenario) {
+    // All of it follows from the services as they are stated, so none is changed before.
+    let mut changes = Vec::new();
+    for (index, service) in scenario.services.iter().enumerate() {
         let overrides = stack.overrides.of_service(&service.name);
+        let replicas = match overrides.get(REPLICAS.name) {
+            Some(value @ Value::Integer(replicas)) if REPLICAS.admits(*value) => Some(*replicas),
+            Some(_) | None => None,
+        };
+        let replicas = replicas.filter(|replicas| {
+            check::replicas_named(scenario, index).is_none_or(|(least, _)| *replicas >= least)
+        });
+        changes.push((systems::deployment(scenario, stack, service), overrides, replicas));
+    }
+
+    for (service, (deployment, overrides, replicas)) in scenario.services.iter_mut().zip(changes) {
+        service.server.deployment = deployment;
         workloads::apply(service, &overrides);
-        if let Some(Value::Integer(replicas)) = overrides.get(REPLICAS.name)
-            && REPLICAS.admits(Value::Integer(*replicas))
-            && check::replicas_named(scenario, index).is_none_or(|(least, _)| *replicas >= least)
-        {
-            workloads::set_replicas(service, *replicas);
+        if let Some(replicas) = replicas {
+            workloads::set_replicas(service, replicas);
         }
     }
-    Arc::new(changed)
 }
 
 /// Whether a change of the stack makes Kubernetes wait for ever where it did not.
@@ -163,7 +186,22 @@ pub fn adds_blockage(
 /// resolved overrides.
 #[must_use]
 pub fn resolve(scenario: &Scenario, stack: Configuration) -> Configuration {
-    let overrides = stack.overrides.resolved(table_for_nodes(scenario, &stack));
+    let overrides = resolved_overrides(scenario, &stack);
+    with_resolved(scenario, stack, overrides)
+}
+
+/// The overrides of a stack with the table that nodes read. It is the same in every case of a
+/// scenario.
+pub(crate) fn resolved_overrides(scenario: &Scenario, stack: &Configuration) -> Overrides {
+    stack.overrides.resolved(table_for_nodes(scenario, stack))
+}
+
+/// The stack with its [`resolved_overrides`].
+pub(crate) fn with_resolved(
+    scenario: &Scenario,
+    stack: Configuration,
+    overrides: Overrides,
+) -> Configuration {
     let can_change = stack.rollout.enabled || stack.optimizer.enabled;
     let names = can_change.then(|| Arc::new(pushed::Names::of(scenario)) as _);
     Configuration { overrides, resolver: hms_stack::Resolving(names), ..stack }
@@ -215,8 +253,5 @@ pub(crate) fn call_scopes(scenario: &Scenario, stack: &Configuration, name: &str
 
 /// The value of a parameter for the whole stack.
 fn parameter(stack: &Configuration, name: &str) -> Option<Value> {
-    document::parameters(stack)
-        .into_iter()
-        .find(|(tunable, _)| tunable.name == name)
-        .map(|(_, value)| value)
+    document::parameter(stack, name)
 }

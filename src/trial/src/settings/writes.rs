@@ -49,7 +49,7 @@ impl Resends {
             Some(Value::Integer(attempts)) if policy.may_repeat() => attempts.saturating_sub(1),
             Some(_) | None => 0,
         };
-        let rules = stack.with_settings(&settings).retry;
+        let rules = stack.retry_with(&settings);
         // The application's own retries follow any failure.
         let after = |is_retried: bool| if is_retried || !rules.enabled { retries } else { 0 };
         Resends {
