@@ -29,6 +29,7 @@ pub use hms_machine::system::System;
 pub use key::Key;
 pub use row::counter_case::{Cost, Costs, CounterCase};
 pub use row::field::{Encoding, Field, Part};
+pub use row::trigger::Trigger;
 pub use row::values::Values;
 pub use row::{Level, Setting};
 pub use symptom::{Healing, Symptom};

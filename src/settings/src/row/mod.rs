@@ -2,12 +2,13 @@
 
 pub(crate) mod counter_case;
 pub(crate) mod field;
+pub(crate) mod trigger;
 pub(crate) mod values;
 
 use hms_stack::Configuration;
 
-use crate::System;
 use crate::{Cost, Costs, Field, Healing, ON, Symptom, TUNABLES, Tunable, Unit, Value, Values};
+use crate::{System, Trigger};
 
 /// The narrowest scope in which a system can set something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,6 +59,8 @@ pub struct Setting {
     pub costs: Option<Costs>,
     /// `None` for times, switches, choices, and numbers such as a likelihood ratio.
     pub unit: Option<Unit>,
+    /// The event without which it cannot act, if one is known.
+    pub trigger: Option<Trigger>,
     /// Whether a search from this stack of HMS's own changes it unasked.
     pub(crate) is_main: Option<fn(&Configuration) -> bool>,
     /// Its range and default, if a script declares it.
@@ -88,6 +91,7 @@ pub(crate) const fn row(
         heals: [0.0; Healing::COUNT],
         costs: None,
         unit: None,
+        trigger: None,
         is_main: None,
         declared: None,
         fields: &[],
@@ -138,6 +142,10 @@ impl Setting {
 
     pub(crate) const fn costs(self, low: Cost, high: Cost) -> Setting {
         Setting { costs: Some(Costs { low, high }), ..self }
+    }
+
+    pub(crate) const fn acts_on(self, trigger: Trigger) -> Setting {
+        Setting { trigger: Some(trigger), ..self }
     }
 
     pub(crate) const fn fields(self, fields: &'static [Field]) -> Setting {

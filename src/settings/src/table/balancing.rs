@@ -102,6 +102,7 @@ pub(super) static ROWS: &[Setting] = &[
             .with(|row| row.values(Choices(&["round_robin"]))),
     ]),
     plain("balancing.locality_failover")
+        .acts_on(Trigger::ByOthers)
         .fields(&[DestinationRule.at(&["loadBalancer", "localityLbSetting", "enabled"], Switch)]),
     plain("balancing.panic").unit(Share).fields(&[
         DestinationRule.at(&["outlierDetection", "minHealthPercent"], WholePercent),
@@ -114,6 +115,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Counts(&[1, 2, 3, 5, 10, 20]),
     )
+    .acts_on(Trigger::FailedAttempts)
     .costs(In(&[Errors, ServiceStall]), In(&[Gray]))
     .unit(Of("failures in a row"))
     .main()
@@ -135,6 +137,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Shares(&[0.1, 0.34, 0.5, 0.67, 1.0]),
     )
+    .acts_on(Trigger::AnyFailure)
     .costs(In(&[Gray]), In(&[Errors, ServiceStall]))
     .unit(Share)
     .main()
@@ -153,6 +156,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Millis(&[1_000, 3_000, 10_000, 30_000, 60_000]),
     )
+    .acts_on(Trigger::Ejection)
     .costs(In(&[Gray]), In(&[ServiceStall, Errors]))
     .weight(0.4)
     .switches_on(OUTLIER)
@@ -171,6 +175,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Millis(&[1_000, 2_000, 5_000, 10_000]),
     )
+    .acts_on(Trigger::AnyFailure)
     .costs(In(&[Gray]), In(&[ServiceStall]))
     .weight(0.2)
     .switches_on(OUTLIER)
@@ -180,6 +185,7 @@ pub(super) static ROWS: &[Setting] = &[
         EnvoyCluster.at(&["outlier_detection", "interval"], Time).position(1),
     ]),
     row("outlier.enabled", "outlier detection", Callee, Values::Switch)
+        .acts_on(Trigger::AnyFailure)
         .costs(In(&[Gray]), In(&[Errors, ServiceStall]))
         .weight(0.5)
         .cures(EJECTION)
@@ -194,6 +200,7 @@ pub(super) static ROWS: &[Setting] = &[
                 .with(|row| row.values(Values::Off)),
         ]),
     plain("outlier.ejection_max")
+        .acts_on(Trigger::Ejection)
         .fields(&[EnvoyCluster.at(&["outlier_detection", "max_ejection_time"], Time).position(3)]),
     plain("outlier.success_hosts")
         .unit(Of("replicas"))
@@ -221,6 +228,7 @@ pub(super) static ROWS: &[Setting] = &[
     .cures(ACTIVE)
     .fields(&[EnvoyCheck.at(&["interval"], Time).no_gene(), HaproxyCheck.at(&["inter"], Time)]),
     row("active_check.fall", "health check failure threshold", Callee, Counts(&[1, 2, 3, 5]))
+        .acts_on(Trigger::FailedChecks)
         .costs(In(&[ServiceStall, SlowCheck]), In(&[Hang]))
         .weight(0.4)
         .switches_on(CHECKS)
@@ -231,6 +239,7 @@ pub(super) static ROWS: &[Setting] = &[
             HaproxyCheck.at(&["fall"], Count),
         ]),
     row("active_check.rise", "health check success threshold", Callee, Counts(&[1, 2, 5, 10]))
+        .acts_on(Trigger::Ejection)
         .costs(In(&[Gray]), In(&[ServiceStall]))
         .weight(0.3)
         .switches_on(CHECKS)
@@ -245,6 +254,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Counts(&[2, 3, 5, 10, 20]),
     )
+    .acts_on(Trigger::FailedAttempts)
     .costs(In(&[Errors, ServiceStall]), In(&[Gray]))
     .switches_on(&["active_check.enabled", "active_check.observe"])
     .cures(ACTIVE)
@@ -257,6 +267,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Counts(&[1, 2, 3, 5, 10, 20]),
     )
+    .acts_on(Trigger::FailedAttempts)
     .costs(In(&[Errors]), In(&[Hang]))
     .switches_on(&["passive_check.enabled"])
     .main()
@@ -268,13 +279,16 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Millis(&[1_000, 2_000, 5_000, 10_000, 30_000]),
     )
+    .acts_on(Trigger::AnyFailure)
     .costs(In(&[Hang]), In(&[Errors, ServiceStall]))
     .switches_on(&["passive_check.enabled"])
     .main()
     .cures(PASSIVE)
     .fields(&[NginxServer.at(&["fail_timeout"], Time)]),
     row("passive_check.enabled", "ejection", Callee, Values::Switch)
+        .acts_on(Trigger::AnyFailure)
         .costs(In(&[Hang]), In(&[Errors, ServiceStall]))
         .cures(PASSIVE)
         .fields(&[NginxServer.at(&["max_fails"], Presence)]),
+    plain("active_check.observe").acts_on(Trigger::AnyFailure),
 ];

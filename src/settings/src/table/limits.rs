@@ -16,6 +16,7 @@ const PER_SIDECAR: &str = "Each sidecar and gateway pod counts this limit for it
 
 pub(super) static ROWS: &[Setting] = &[
     row("connections.per_service", "connection limit", Callee, AT_ONCE)
+        .acts_on(Trigger::Peak)
         .costs(In(&[ServiceStall, SlowService]), In(&[Surge]))
         .switches_on(CONNECTIONS)
         .cures(LIMITS)
@@ -27,6 +28,7 @@ pub(super) static ROWS: &[Setting] = &[
             EnvoyThresholds.at(&["max_connections"], Count).no_gene(),
         ]),
     row("connections.queue", "limit of pending requests", Callee, Counts(&[1, 4, 16, 64, 256]))
+        .acts_on(Trigger::Queueing)
         .costs(In(&[ServiceStall]), In(&[Surge]))
         .weight(0.3)
         .switches_on(CONNECTIONS)
@@ -37,6 +39,7 @@ pub(super) static ROWS: &[Setting] = &[
             EnvoyThresholds.at(&["max_pending_requests"], Count).no_gene(),
         ]),
     row("connections.per_replica", "connection limit per replica", Callee, AT_ONCE)
+        .acts_on(Trigger::Peak)
         .costs(In(&[ServiceStall, SlowService]), In(&[Surge]))
         .weight(2.0)
         .switches_on(CONNECTIONS)
@@ -47,6 +50,7 @@ pub(super) static ROWS: &[Setting] = &[
             NginxServer.at(&["max_conns"], Count).with(|row| row.note(PER_PROXY)),
         ]),
     row("connections.queue_timeout", "queue timeout", Callee, Timeouts)
+        .acts_on(Trigger::Queueing)
         .costs(In(&[ServiceStall]), In(&[Surge]))
         .weight(0.7)
         .switches_on(CONNECTIONS)
@@ -54,6 +58,7 @@ pub(super) static ROWS: &[Setting] = &[
         .cures(LIMITS)
         .fields(&[HaproxyBackend.at(&["timeout queue"], Time)]),
     row("bulkhead.caller", "limit of concurrent requests", Call, AT_ONCE)
+        .acts_on(Trigger::Peak)
         .costs(In(&[ServiceStall, SlowService]), In(&[Surge]))
         .unit(Of("calls"))
         .main()
@@ -157,4 +162,6 @@ pub(super) static ROWS: &[Setting] = &[
     plain("shedding.burst").unit(Of("times the timeout")),
     plain("shedding.decrease").unit(Share),
     plain("shedding.increase").unit(Share),
+    plain("connections.enabled").acts_on(Trigger::Peak),
+    plain("bulkhead.enabled").acts_on(Trigger::Peak),
 ];

@@ -50,6 +50,7 @@ mod words {
     pub(super) use crate::Level::*;
     pub(super) use crate::Part::*;
     pub(super) use crate::Symptom::*;
+    pub(super) use crate::Trigger;
     pub(super) use crate::Unit::*;
     pub(super) use crate::Values::{Choices, Counts, Millis, Reals, Shares, Timeouts};
     pub(super) use crate::row::{plain, row};

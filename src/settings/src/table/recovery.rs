@@ -33,6 +33,7 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         THRESHOLDS,
     )
+    .acts_on(Trigger::ProbeFailure)
     .costs(In(&[ServiceStall, SlowCheck]), In(&[Hang]))
     .weight(0.4)
     .main()
@@ -45,14 +46,16 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Counts(&[1, 2, 3, 5]),
     )
+    .acts_on(Trigger::ProbeFailure)
     .costs(In(&[ServiceStall, SlowCheck]), In(&[Hang]))
     .weight(0.1)
     .cures(PROBES)
     .fields(&[Deployment.at(&["readinessProbe", "timeoutSeconds"], CountOrUnset).position(1)]),
-    plain("probes.readiness_initial_delay_seconds").fields(&[Deployment
-        .at(&["readinessProbe", "initialDelaySeconds"], CountOrUnset)
-        .position(2)]),
+    plain("probes.readiness_initial_delay_seconds").acts_on(Trigger::ProbeFailure).fields(&[
+        Deployment.at(&["readinessProbe", "initialDelaySeconds"], CountOrUnset).position(2),
+    ]),
     plain("probes.readiness_success_threshold")
+        .acts_on(Trigger::ProbeFailure)
         .fields(&[Deployment.at(&["readinessProbe", "successThreshold"], CountOrUnset)]),
     row("probes.liveness_period_seconds", "liveness probe period in seconds", Service, PERIODS)
         .costs(In(&[ServiceStall, SlowCheck, SlowStart]), In(&[Hang]))
@@ -67,6 +70,7 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         THRESHOLDS,
     )
+    .acts_on(Trigger::ProbeFailure)
     .costs(In(&[ServiceStall, SlowCheck, SlowStart]), In(&[Hang]))
     .weight(0.2)
     .main()
@@ -79,11 +83,13 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Counts(&[0, 10, 30, 60, 120]),
     )
+    .acts_on(Trigger::ProbeFailure)
     .costs(In(&[SlowStart]), In(&[Hang]))
     .weight(0.1)
     .cures(PROBES)
     .fields(&[Deployment.at(&["livenessProbe", "initialDelaySeconds"], CountOrUnset).position(2)]),
     plain("probes.liveness_timeout_seconds")
+        .acts_on(Trigger::ProbeFailure)
         .fields(&[Deployment.at(&["livenessProbe", "timeoutSeconds"], CountOrUnset).position(1)]),
     row(
         "supervisor.probe_every",

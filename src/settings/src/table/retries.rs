@@ -35,6 +35,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Choices(&["same", "other"]),
     )
+    .acts_on(Trigger::Retry)
     .costs(
         In(&[Down, Gray]),
         Nothing("The model has no session that a retry loses on another replica."),
@@ -46,6 +47,7 @@ pub(super) static ROWS: &[Setting] = &[
     // A shorter one helps most where the attempt is then repeated elsewhere. gRPC has no field:
     // grpcio 1.86 ends it up to 2 s early (grpc/grpc#34547), so that one of 1 s fails every call.
     row("timeout", "timeout", Call, Timeouts)
+        .acts_on(Trigger::TimeLimit)
         .costs(In(&[ServiceStall, SlowService]), In(&[Stuck]))
         .main_if(|stack| stack.retry.enabled)
         .weight(4.0)
@@ -64,6 +66,7 @@ pub(super) static ROWS: &[Setting] = &[
             Resilience4j.at(&["timelimiter", "timeoutDuration"], Time),
         ]),
     row("deadline", "deadline", Call, Timeouts)
+        .acts_on(Trigger::TimeLimit)
         .costs(In(&[ServiceStall, SlowService]), In(&[Stuck]))
         .weight(0.5)
         .cures(&[(Silence, 0.5), (Overload, 1.0)])
@@ -73,6 +76,7 @@ pub(super) static ROWS: &[Setting] = &[
             EnvoyRoute.at(&["timeout"], Time),
         ]),
     row("connect_timeout", "connect timeout", Callee, Millis(&[50, 100, 250, 500, 1_000]))
+        .acts_on(Trigger::Unreachable)
         .costs(
             Nothing("In the model, a host that can be reached always connects in time."),
             In(&[HostCrash]),
@@ -86,6 +90,7 @@ pub(super) static ROWS: &[Setting] = &[
             NginxLocation.at(&["connect_timeout"], Time),
         ]),
     row("retry.attempts", "attempts", Call, Counts(&[1, 2, 3, 4, 5]))
+        .acts_on(Trigger::LastAttempt)
         .costs(In(&[Errors]), In(&[Surge, SlowService, ServiceStall]))
         .unit(Of("attempts"))
         .main()
@@ -112,6 +117,7 @@ pub(super) static ROWS: &[Setting] = &[
                 .except(ONE_ATTEMPT, "remove retryPolicy"),
         ]),
     row("retry.pause", "backoff", Call, Millis(&[10, 25, 50, 100, 250, 500, 1_000]))
+        .acts_on(Trigger::Retry)
         .costs(In(&[Down]), In(&[Errors]))
         .main()
         .weight(0.5)
@@ -137,8 +143,11 @@ pub(super) static ROWS: &[Setting] = &[
     .weight(0.5)
     .cures(&[(Error, 0.3), (Silence, 0.3), (Refusal, 1.5), (Limit, 1.0)])
     .heals(&[(Starting, 0.5)]),
-    plain("retry.pause_max").fields(&[EnvoyRetries.at(&["retry_back_off", "max_interval"], Time)]),
+    plain("retry.pause_max")
+        .acts_on(Trigger::Retry)
+        .fields(&[EnvoyRetries.at(&["retry_back_off", "max_interval"], Time)]),
     row("retry.errors", "retry on errors", Call, Values::Switch)
+        .acts_on(Trigger::ErrorResponse)
         .costs(In(&[Errors]), In(&[Errors]))
         .weight(2.0)
         .cures(&[(Error, 2.0), (Refusal, 0.2), (Overload, 0.3), (Limit, 0.3)])
@@ -166,6 +175,7 @@ pub(super) static ROWS: &[Setting] = &[
                 .with(|row| row.goes_with(MORE_ATTEMPTS)),
         ]),
     row("retry.timeouts", "retry on timeouts", Call, Values::Switch)
+        .acts_on(Trigger::TimedOut)
         .costs(In(&[Stuck]), In(&[Surge, SlowService, ServiceStall]))
         .weight(1.5)
         .cures(AFTER_CONNECTING)
@@ -191,6 +201,7 @@ pub(super) static ROWS: &[Setting] = &[
             NginxLocation.at(&["next_upstream"], Words("timeout")),
         ]),
     row("retry.resets", "retry on resets", Call, Values::Switch)
+        .acts_on(Trigger::Reset)
         .costs(
             In(&[Down]),
             Nothing(
@@ -202,10 +213,11 @@ pub(super) static ROWS: &[Setting] = &[
         .fields(&[HaproxyBackend
             .at(&["retry-on"], Words("empty-response"))
             .with(|row| row.note(RETRY_ON))]),
-    plain("retry.factor").unit(Times),
-    plain("retry.jitter").unit(Share),
+    plain("retry.factor").acts_on(Trigger::Retry).unit(Times),
+    plain("retry.jitter").acts_on(Trigger::Retry).unit(Share),
     plain("retry.poison_resets").unit(Of("attempts")),
     row("retry_budget.share", "retry budget", Callee, Shares(&[0.05, 0.1, 0.2, 0.5]))
+        .acts_on(Trigger::Retry)
         .costs(In(&[Errors, ServiceStall]), In(&[Surge, SlowService]))
         .unit(Share)
         .main()
@@ -215,7 +227,7 @@ pub(super) static ROWS: &[Setting] = &[
             DestinationRule.at(&["retryBudget", "percent"], Percent),
             EnvoyThresholds.at(&["retry_budget", "budget_percent", "value"], Percent),
         ]),
-    plain("retry_budget.retries_least").unit(Of("retries")).fields(&[
+    plain("retry_budget.retries_least").acts_on(Trigger::Retry).unit(Of("retries")).fields(&[
         DestinationRule.at(&["retryBudget", "minRetryConcurrency"], CountOrUnset),
         EnvoyThresholds.at(&["retry_budget", "min_retry_concurrency"], Count),
         EnvoyThresholds.at(&["max_retries"], Count),
@@ -281,4 +293,5 @@ pub(super) static ROWS: &[Setting] = &[
         .main()
         .weight(0.1)
         .cures(&[(Error, 0.3), (Overload, 0.5)]),
+    plain("retry_budget.enabled").acts_on(Trigger::Retry),
 ];

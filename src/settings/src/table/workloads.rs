@@ -13,6 +13,7 @@ const SHORTAGE: &[(Symptom, f64)] = &[(Overload, 1.0), (Limit, 1.0), (Refusal, 0
 
 pub(super) static ROWS: &[Setting] = &[
     row("deployment.pre_stop_seconds", "preStop sleep in seconds", Service, Counts(&[5, 10]))
+        .acts_on(Trigger::Termination)
         .costs(In(&[Release]), Nothing("Releases take longer, which no figure counts."))
         .note("The `sleep` action needs Kubernetes 1.30 or later.")
         .cures(&[(Refusal, 2.0)])
@@ -33,6 +34,7 @@ pub(super) static ROWS: &[Setting] = &[
     .cures(SHORTAGE)
     .fields(&[Deployment.at(&["strategy", "type"], Choice(STRATEGIES))]),
     row("deployment.max_surge_percent", "max surge in percent", Service, Counts(&[25, 50, 100]))
+        .acts_on(Trigger::Release)
         .costs(
             In(&[Release]),
             Nothing("The additional pods of a release have no price in the model."),
@@ -41,6 +43,7 @@ pub(super) static ROWS: &[Setting] = &[
         .cures(SHORTAGE)
         .fields(&[Deployment.at(SURGE, Count).between("", "%")]),
     row("deployment.max_surge_pods", "max surge in pods", Service, Counts(&[1, 2, 4]))
+        .acts_on(Trigger::Release)
         .costs(
             In(&[Release]),
             Nothing("The additional pods of a release have no price in the model."),
@@ -54,12 +57,14 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Counts(&[0, 10, 25]),
     )
+    .acts_on(Trigger::Release)
     .costs(Nothing("Releases take longer, which no figure counts."), In(&[Release]))
     .weight(0.4)
     .goes_with(&[("deployment.max_surge_percent", Value::Integer(25))])
     .cures(SHORTAGE)
     .fields(&[Deployment.at(UNAVAILABLE, Count).between("", "%")]),
     row("deployment.max_unavailable_pods", "max unavailable in pods", Service, Counts(&[0, 1]))
+        .acts_on(Trigger::Release)
         .costs(Nothing("Releases take longer, which no figure counts."), In(&[Release]))
         .weight(0.4)
         .goes_with(&[("deployment.max_surge_percent", Value::Integer(25))])
@@ -77,11 +82,13 @@ pub(super) static ROWS: &[Setting] = &[
     .heals(&[(Deciding, 2.0)])
     .fields(&[Deployment.at(&["tolerations", "tolerationSeconds"], Count)]),
     row("deployment.budget", "disruption budget", Service, Choices(&["none", "max_unavailable"]))
+        .acts_on(Trigger::Drain)
         .costs(In(&[Drain]), Nothing("Drains take longer, which no figure counts."))
         .weight(0.5)
         .cures(SHORTAGE)
         .fields(&[DisruptionBudget.at(&["maxUnavailable"], Choice(&[("1", "max_unavailable")]))]),
     row("deployment.budget_pods", "pods of the disruption budget", Service, Counts(&[1, 2]))
+        .acts_on(Trigger::Drain)
         .costs(Nothing("Drains take longer, which no figure counts."), In(&[Drain]))
         .weight(0.5)
         .cures(SHORTAGE)
@@ -92,6 +99,7 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Counts(&[10, 30, 100]),
     )
+    .acts_on(Trigger::ProbeFailure)
     .costs(
         In(&[SlowStart]),
         Nothing("Its cost needs a start that hangs, which is no counter-case."),
@@ -101,6 +109,7 @@ pub(super) static ROWS: &[Setting] = &[
     .heals(&[(Starting, 2.0)])
     .fields(&[Deployment.at(&["startupProbe", "failureThreshold"], CountOrUnset)]),
     plain("probes.startup_period_seconds")
+        .acts_on(Trigger::ProbeFailure)
         .fields(&[Deployment.at(&["startupProbe", "periodSeconds"], CountOrUnset)]),
     plain("probes.startup_timeout_seconds")
         .fields(&[Deployment.at(&["startupProbe", "timeoutSeconds"], CountOrUnset)]),
@@ -165,4 +174,5 @@ pub(super) static ROWS: &[Setting] = &[
     .costs(In(&[Surge]), In(&[Surge]))
     .cures(SHORTAGE)
     .fields(&[Autoscaler.at(&["behavior", "scaleDown", "stabilizationWindowSeconds"], Seconds)]),
+    plain("probes.startup").acts_on(Trigger::ProbeFailure),
 ];
