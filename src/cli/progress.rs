@@ -1,4 +1,5 @@
-//! Progress bars. They are drawn on stderr, and only if that is a terminal.
+//! Progress bars. They are drawn on stderr, and only if that is a terminal. A search or a review that
+//! takes long writes a line now and then instead.
 
 use std::cell::Cell;
 use std::io::IsTerminal;
@@ -7,7 +8,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant as WallInstant};
 
 use hms_machine::format::grouped;
-use hms_search::{Phase, SearchProgress};
+use hms_search::{Estimate, Phase, SearchProgress, rough_time};
 use hms_trial::Progress;
 use indicatif::{HumanDuration, ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 
@@ -20,28 +21,50 @@ const STEPS: u64 = 1_000;
 /// Time between two updates of a run's bar, which receives progress thousands of times per second.
 const REFRESH: Duration = Duration::from_millis(50);
 
-/// The style of every bar. The remaining time is capped by `--minutes`.
-fn style(time_limit: Option<TimeLimit>) -> ProgressStyle {
-    style_with_estimate(time_limit, Duration::ZERO)
+/// Time until the first line of progress without a terminal, and between two lines.
+const LINE_EVERY: Duration = Duration::from_secs(20);
+
+/// Tells when the next line of progress is due, where no bar is drawn.
+struct Lines {
+    /// `None` if no lines are wanted.
+    due: Mutex<Option<WallInstant>>,
 }
 
-/// The same, if the rest takes at least so long from now, whatever the pace so far.
-fn style_with_estimate(time_limit: Option<TimeLimit>, rest: Duration) -> ProgressStyle {
-    let now = WallInstant::now();
-    let left = move |state: &ProgressState, text: &mut dyn std::fmt::Write| {
-        let most = time_limit.and_then(|time_limit| time_limit.left()).unwrap_or(Duration::MAX);
+impl Lines {
+    fn new(quiet: bool) -> Lines {
+        let are_wanted = !quiet && !std::io::stderr().is_terminal();
+        Lines { due: Mutex::new(are_wanted.then(|| WallInstant::now() + LINE_EVERY)) }
+    }
+
+    fn print_if_due(&self, line: impl FnOnce() -> String) {
+        let mut due = self.due.lock().unwrap_or_else(PoisonError::into_inner);
+        let now = WallInstant::now();
+        if due.is_some_and(|due| due <= now) {
+            *due = Some(now + LINE_EVERY);
+            output::hint(&line());
+        }
+    }
+}
+
+/// The style of every bar. The remaining time is capped by `--minutes`.
+fn style(time_limit: Option<TimeLimit>) -> ProgressStyle {
+    style_with(move |state| {
+        state.eta().min(time_limit.and_then(|limit| limit.left()).unwrap_or(Duration::MAX))
+    })
+}
+
+fn style_with(
+    left: impl Fn(&ProgressState) -> Duration + Clone + Send + Sync + 'static,
+) -> ProgressStyle {
+    let write_left = move |state: &ProgressState, text: &mut dyn std::fmt::Write| {
         // The text is in memory.
-        let _ = write!(
-            text,
-            "{:#}",
-            HumanDuration(state.eta().max(rest.saturating_sub(now.elapsed())).min(most))
-        );
+        let _ = write!(text, "{:#}", HumanDuration(left(state)));
     };
     ProgressStyle::with_template(
         "{prefix:.bold} {wide_bar:.cyan/dim} {percent:>3} %  {msg}  {left} left",
     )
     .expect("the template is valid")
-    .with_key("left", left)
+    .with_key("left", write_left)
 }
 
 /// The bar of one run.
@@ -147,22 +170,46 @@ impl Drop for CampaignBar {
 /// The bar of a search, from its first trial to its verdict.
 pub(crate) struct SearchBar {
     bar: ProgressBar,
+    lines: Lines,
     time_limit: TimeLimit,
+    stage: Mutex<Stage>,
     /// The best changes that were printed; `None` in a short search, which prints none.
     printed: Mutex<Option<Vec<String>>>,
 }
 
+/// What a search is doing.
+struct Stage {
+    name: String,
+    /// The trials of the stage so far.
+    trials: u64,
+    /// When the search is expected to end; `None` while that is not known.
+    end: Option<WallInstant>,
+}
+
+impl Stage {
+    fn text(&self) -> String {
+        format!("{}, {} trials", self.name, grouped(self.trials))
+    }
+}
+
 impl SearchBar {
-    /// A bar labelled `label`; with `quiet`, or if stderr is not a terminal, it shows nothing.
+    /// A bar labelled `label`; with `quiet` it shows nothing.
     pub(crate) fn new(label: &str, time_limit: TimeLimit, quiet: bool) -> Self {
         let shown = !quiet && std::io::stderr().is_terminal();
         let target =
             if shown { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
-        let bar =
-            ProgressBar::with_draw_target(Some(STEPS), target).with_style(style(Some(time_limit)));
-        let bar =
-            bar.with_prefix(visible(label).into_owned()).with_message("running your settings");
-        SearchBar { bar, time_limit, printed: Mutex::default() }
+        let stage = Stage { name: "running your settings".to_owned(), trials: 0, end: None };
+        let bar = ProgressBar::with_draw_target(Some(STEPS), target)
+            .with_style(style(Some(time_limit)))
+            .with_prefix(visible(label).into_owned())
+            .with_message(stage.text());
+        SearchBar {
+            bar,
+            lines: Lines::new(quiet),
+            time_limit,
+            stage: Mutex::new(stage),
+            printed: Mutex::default(),
+        }
     }
 
     /// Counts a finished trial. The bar is never full before the verdict is there.
@@ -170,6 +217,16 @@ impl SearchBar {
         if self.bar.length().is_some_and(|length| self.bar.position() + 1 < length) {
             self.bar.inc(1);
         }
+
+        let mut stage = self.stage.lock().unwrap_or_else(PoisonError::into_inner);
+        stage.trials += 1;
+        self.bar.set_message(stage.text());
+        self.lines.print_if_due(|| {
+            // A stage that takes longer than expected says nothing about the rest.
+            let left = stage.end.and_then(|end| end.checked_duration_since(WallInstant::now()));
+            let left = left.map(|left| format!("; about {} left", rough_time(left)));
+            format!("{}: {}{}", self.bar.prefix(), stage.text(), left.unwrap_or_default())
+        });
     }
 
     /// Hides the bar while `print` writes to the terminal.
@@ -181,33 +238,50 @@ impl SearchBar {
     pub(crate) fn show(&self, progress: SearchProgress) {
         self.bar.set_length(progress.expected);
         self.bar.set_position(progress.done);
-        if let Some(rest) = progress.time_left {
-            self.bar.set_style(style_with_estimate(Some(self.time_limit), rest));
-        }
-        let mut printed = self.printed.lock().unwrap_or_else(PoisonError::into_inner);
-        self.bar.set_message(match progress.phase {
-            Phase::Planned(estimate) => {
-                *printed = Some(Vec::new());
-                let kind = if estimate.is_long || estimate.is_too_short { "warning: " } else { "" };
-                return self.suspend(|| output::hint(&format!("{kind}{}", estimate.text)));
-            }
+        let end = WallInstant::now().checked_add(progress.time_left);
+        let end = end.filter(|_| !progress.time_left.is_zero());
+        self.bar.set_style(match end {
+            Some(end) => style_with(move |_| end.saturating_duration_since(WallInstant::now())),
+            None => style(Some(self.time_limit)),
+        });
+
+        let name = match progress.phase {
+            Phase::Planned(estimate) => return self.announce(&estimate),
             Phase::Searching { generation, text, changes } => {
-                if let Some(printed) =
-                    printed.as_mut().filter(|last| **last != changes && !changes.is_empty())
-                {
-                    let list = changes.join("\n  ");
-                    self.suspend(|| {
-                        output::hint(&format!("Best so far, not confirmed: {text}\n  {list}"))
-                    });
-                    *printed = changes;
-                }
+                self.print_if_new(&text, changes);
                 format!("generation {generation}, {text}")
             }
             Phase::Stressing => "trying other faults on the best candidate".to_owned(),
+            Phase::Reviewing => "reviewing the best candidate".to_owned(),
+            Phase::Repairing => "repairing a candidate that has failed a check".to_owned(),
             Phase::Choosing => "choosing the fewest changes".to_owned(),
             Phase::Confirming => "confirming on held-out seeds".to_owned(),
+            Phase::Explaining => "measuring what each change gives".to_owned(),
             Phase::Analyzing(text) => text,
-        });
+        };
+
+        let mut stage = self.stage.lock().unwrap_or_else(PoisonError::into_inner);
+        let trials = if stage.name == name { stage.trials } else { 0 };
+        *stage = Stage { name, trials, end };
+        self.bar.set_message(stage.text());
+    }
+
+    fn announce(&self, estimate: &Estimate) {
+        *self.printed.lock().unwrap_or_else(PoisonError::into_inner) = Some(Vec::new());
+        let kind = if estimate.is_long { "warning: " } else { "" };
+        self.suspend(|| output::hint(&format!("{kind}{}", estimate.text)));
+    }
+
+    fn print_if_new(&self, figures: &str, changes: Vec<String>) {
+        let mut printed = self.printed.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(last) = printed.as_mut().filter(|last| **last != changes && !changes.is_empty())
+        {
+            let list = changes.join("\n  ");
+            self.suspend(|| {
+                output::hint(&format!("Best so far, not confirmed: {figures}\n  {list}"))
+            });
+            *last = changes;
+        }
     }
 }
 
@@ -218,10 +292,10 @@ impl Drop for SearchBar {
 }
 
 /// The bar of runs that are only counted.
-pub(crate) struct CountBar(ProgressBar);
+pub(crate) struct CountBar(ProgressBar, Lines);
 
 impl CountBar {
-    /// A bar for `runs` runs; with `quiet`, or if stderr is not a terminal, it shows nothing.
+    /// A bar for `runs` runs; with `quiet` it shows nothing.
     pub(crate) fn new(label: &str, runs: u64, quiet: bool) -> Self {
         let shown = !quiet && std::io::stderr().is_terminal();
         let target =
@@ -234,6 +308,7 @@ impl CountBar {
             ProgressBar::with_draw_target(Some(runs), target)
                 .with_style(style)
                 .with_prefix(label.to_owned()),
+            Lines::new(quiet),
         )
     }
 
@@ -244,7 +319,21 @@ impl CountBar {
 
     /// Counts a finished run.
     pub(crate) fn count(&self) {
-        self.0.inc(1);
+        let CountBar(bar, lines) = self;
+        bar.inc(1);
+        lines.print_if_due(|| {
+            let done = bar.position();
+            let rest = bar.length().filter(|runs| done < *runs).map(|runs| {
+                let left = bar.elapsed().mul_f64((runs - done) as f64 / done as f64);
+                format!(" of about {}; about {} left", grouped(runs), rough_time(left))
+            });
+            format!(
+                "{}: {} runs{}",
+                visible(&bar.prefix()),
+                grouped(done),
+                rest.unwrap_or_default()
+            )
+        });
     }
 }
 

@@ -8,6 +8,9 @@ const CRATES: [&str; 13] = [
     "settings", "sim", "trial", "inputs",
 ];
 
+/// The files of this crate that decide what a trial is, and what is kept of it.
+const OWN_FILES: [&str; 3] = ["src/trials.rs", "src/outcomes/reading.rs", "src/outcomes/size.rs"];
+
 fn main() -> Result<(), String> {
-    fingerprint::emit((&CRATES, &["src/trials.rs"], &["tests", "tests.rs"]), "hms-trial")
+    fingerprint::emit((&CRATES, &OWN_FILES, &["tests", "tests.rs"]), "hms-trial")
 }

@@ -17,6 +17,8 @@ use crate::view::wording::in_app;
 
 /// The window gets the count of trials, and a paused thread looks up, this often.
 const TICK: Duration = Duration::from_millis(200);
+/// The time left is named from this on.
+const TIME_LEFT_MIN: Duration = Duration::from_secs(90);
 /// Fewer trials say little about the pace.
 const PACE_TRIALS_MIN: u32 = 40;
 
@@ -220,15 +222,17 @@ impl Watch<'_> {
                     Phase::Searching { generation, text, .. } => {
                         &format!("Generation {generation}: {text}")
                     }
-                    Phase::Stressing => {
+                    Phase::Stressing | Phase::Reviewing => {
                         "Looking for faults under which the best candidate is worse…"
                     }
+                    Phase::Repairing => "Looking for a milder form of the best candidate…",
                     Phase::Choosing => CHOOSING,
                     Phase::Confirming => CONFIRMING,
+                    Phase::Explaining => "Measuring what each change gives…",
                     Phase::Analyzing(_) => "Analyzing the winner…",
                 };
-                let left = progress
-                    .time_left
+                let left = Some(progress.time_left)
+                    .filter(|time| *time >= TIME_LEFT_MIN)
                     .map(|time| format!(" (about {} left)", hms_search::rough_time(time)));
                 self.begin(
                     &(doing.to_owned() + &left.unwrap_or_default()),

@@ -9,7 +9,7 @@ use hms_study::cache::{Cache, ProgramId};
 use hms_study::outcomes::{Size, Table, Workers};
 use hms_study::trials::Step;
 
-use crate::plan::pace::Pace;
+use crate::plan::pace::{self, Pace};
 use crate::plan::seeds::Sample;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::objective::refuse_if_nothing_fails;
@@ -20,6 +20,8 @@ use crate::stages::evolve::with_parts;
 use crate::stages::{Phase, Run, SearchProgress, Surroundings};
 use crate::storage::{EvolveError, Folder, Opening, TRIAL_LOG};
 
+/// A limit that is too short is answered with one that leaves the generations room too.
+const LIMIT_SUGGESTED: f64 = 1.5;
 /// The file with the times of a scaled search's trials.
 const BATCHES: &str = "batches.csv";
 
@@ -33,7 +35,7 @@ pub struct SearchOptions<'a> {
     pub jobs: usize,
     /// Other machines that run the trials in place of these threads, with the same results.
     pub workers: Option<&'a dyn Workers>,
-    /// The search ends early enough for choice and verdict to be done after about this time.
+    /// The search ends after about this time, with all its stages.
     pub time: Option<Duration>,
     /// The program.
     pub build: &'a Build,
@@ -54,7 +56,7 @@ pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResu
     }
 
     let began = Instant::now();
-    let pace = announce(plan, options).and_then(|pace| pace.if_uneven(plan));
+    let pace = announce(plan, options, began)?;
 
     // This check comes before the folder is made, so that a refusal leaves no empty one.
     if plan.method.needs_failures {
@@ -70,43 +72,72 @@ pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResu
     files::begin(&folder.path, plan).map_err(EvolveError::from)?;
     let inherited = inheritance::inherited(&folder.path, plan, options.opening)?;
 
-    let SearchOptions { time, watch, .. } = *options;
-    let is_late =
-        || plan.method.stops_at_time_limit && time.is_some_and(|time| began.elapsed() >= time);
-    let options = SearchOptions { watch: &|step| watch(step) && !is_late(), ..*options };
-    let result = run_in(&folder, plan, &options, |trials, surroundings| {
+    let mut report = None;
+    let result = run_in(&folder, plan, options, |trials, surroundings| {
         let mut run = Run::begin(trials, 0, Surroundings { began, pace, ..surroundings })?;
         run.search.queue(inherited.iter().flat_map(|changes| with_parts(&plan.space, changes)));
-        run.perform(&plan.stages)?;
-        Ok(run)
+
+        let performed = run.perform(&plan.stages);
+        if performed.is_err() && run.result.is_none() {
+            report = run.report_so_far();
+        }
+        if let Some(report) = &report {
+            files::write_best_so_far(&folder.path, plan, run.best_so_far(), Some(report))
+                .map_err(EvolveError::from)?;
+        }
+        performed.map(|()| run)
     });
 
-    // The time limit and the user both interrupt through `watch`. Only the clock tells them apart.
-    let Err(SearchError::Folder(EvolveError::Interrupted)) = result else { return result };
     let best = files::best_so_far(&folder.path);
     let folder = folder.path.clone();
-    Err(if is_late() {
-        EvolveError::TimeUp { folder, best }
-    } else {
-        EvolveError::Stopped { folder, best }
+    match result {
+        Err(SearchError::Folder(EvolveError::Interrupted)) => {
+            Err(EvolveError::Stopped { folder, best, report }.into())
+        }
+        Err(SearchError::Folder(EvolveError::BudgetSpent)) => {
+            Err(EvolveError::TimeUp { folder, best, report }.into())
+        }
+        result => result,
     }
-    .into())
 }
 
-/// Says how long a search will take, unless it is short.
-fn announce(plan: &SearchPlan, options: &SearchOptions<'_>) -> Option<Pace> {
+/// Says how long a search will take, unless it is short, and refuses a time limit that is too short.
+fn announce(
+    plan: &SearchPlan,
+    options: &SearchOptions<'_>,
+    began: Instant,
+) -> Result<Pace, SearchError> {
+    let is_long = pace::is_worth_announcing(plan);
+    if !is_long && options.time.is_none() {
+        return Ok(Pace::default());
+    }
+
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let threads = if options.jobs == 0 { cores } else { options.jobs.min(cores) };
     let workers = options.workers.map_or(threads, Workers::slots);
-    let pace = Pace::measure(plan, workers)?;
-    (options.show)(SearchProgress {
-        phase: Phase::Planned(pace.estimate(plan, workers, options.time)),
-        done: 0,
-        expected: plan.expected_trials(),
-        time_left: None,
-        nothing_fails: false,
-    });
-    Some(pace)
+    let pace = Pace::measure(plan, workers);
+
+    // A search that is continued may have most of its trials already.
+    let is_new = !options.out.join(TRIAL_LOG).exists();
+    let needed = pace.least_limit(plan).saturating_add(began.elapsed());
+    if plan.method.needs_time_for_verdict
+        && is_new
+        && options.time.is_some_and(|time| time < needed)
+    {
+        let tenths = (LIMIT_SUGGESTED * needed.as_secs_f64() / 6.0).ceil();
+        return Err(SearchError::TooLittleTime { needed, minutes: tenths / 10.0 });
+    }
+
+    if is_long {
+        (options.show)(SearchProgress {
+            phase: Phase::Planned(pace.estimate(plan, workers, options.time)),
+            done: 0,
+            expected: plan.expected_trials(),
+            time_left: Duration::ZERO,
+            nothing_fails: false,
+        });
+    }
+    Ok(pace)
 }
 
 /// Does some work with the trials of a folder, and writes its result there.
@@ -171,7 +202,7 @@ fn record(folder: &Path, run: &Run<'_>) -> Result<(), EvolveError> {
     }
 
     if run.search.generation() > 0 {
-        files::write_best_so_far(folder, run.plan, run.search.leader())?;
+        files::write_best_so_far(folder, run.plan, run.search.leader(), None)?;
     }
     Ok(tables::write_search(folder, run.plan, run.trials.criteria(), &run.course)?)
 }

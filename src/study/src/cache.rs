@@ -175,6 +175,11 @@ impl Cache {
         Some(made)
     }
 
+    /// The result of a run, if it is there. It does not count as one that came from the cache.
+    pub(crate) fn peek(&self, id: &str) -> Option<Measured> {
+        self.lock().entries.get(&key(id))?.clone()
+    }
+
     /// How many results were computed, and how many came from the cache.
     pub fn computed_and_known(&self) -> (u64, u64) {
         let state = self.lock();

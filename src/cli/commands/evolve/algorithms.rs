@@ -29,7 +29,7 @@ pub(super) fn run(
         &flags,
         "is for a single search, and this campaign lists `algorithms`: leave it out",
     )?;
-    let (options, _) = prepare(arguments)?;
+    let (options, _) = prepare(arguments, TimeLimit::new(&arguments.time))?;
     output::hint(introduction);
     let bar = CountBar::new("searches", searches, arguments.quiet);
     let ranking = compare_algorithms(plan, &options, &|| bar.count(), &interrupt::is_requested)?;

@@ -14,6 +14,7 @@ use super::Arguments;
 use super::scenario::{finish, prepare, search, summary, table, warm_start, warn_of_plan};
 use crate::failure::Failure;
 use crate::style::{Style, paint};
+use crate::time_limit::TimeLimit;
 use crate::{built_in, cost, interrupt, output};
 
 /// Searches as the campaign in `file` says.
@@ -41,7 +42,7 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     if arguments.json {
         problem.analysis = arguments.analysis();
     }
-    let prepared = prepare(arguments)?;
+    let prepared = prepare(arguments, TimeLimit::new(&arguments.time))?;
     let stop = &interrupt::is_requested;
     let mut outcome = search(
         arguments,

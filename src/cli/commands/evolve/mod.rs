@@ -28,16 +28,16 @@ Examples:
   hms run my.toml --stack results/NAME-evolved        run the result
   hms evolve my-campaign.toml                         a campaign: several scenarios, constraints, presets
 
-The folder gets report.md, convergence.svg, best/recommended.toml and Parquet tables. While the search runs, and after Ctrl-C, \
-best/so-far.toml is the best configuration so far.
+The folder gets report.md, convergence.svg, best/recommended.toml and Parquet tables. While the search runs, \
+best/so-far.toml is the best configuration so far. After Ctrl-C it also names the checks that this lacks.
 
 The same command continues an interrupted search, even after kill -9, and ends with the same result; with --out, add \
 --resume. Edited files get a new folder. --fresh starts again, and does not repeat trials whose results are in the folder.
 
-With --minutes, the search ends early enough to compare its winner with the baseline on other seeds. The same command without \
---minutes continues the search.
+--minutes bounds the whole command: the generations end early enough for the checks and the verdict. A limit that is too short for \
+these is refused at the start. The same command without --minutes continues the search.
 
-Exit codes: 0 ok, 1 a file is damaged or nothing was chosen, 2 a file or flag is wrong, or nothing fails, 5 too few minutes, 130 interrupted.
+Exit codes: 0 ok, 1 a file is damaged or nothing was chosen, 2 a file or flag is wrong, or nothing fails, 5 the time was up before the verdict, 130 interrupted.
 --json prints one object. For a scenario:
   scenario, baseline, objective, verdict (confirmed, confirmed_with_warnings, inconclusive, too_small, worse, nothing_found), warnings, notes,
   improvement and error_rate_improvement: { estimate, low, high } (by what share it is lower than the baseline's, on held-out seeds), p,
@@ -271,7 +271,9 @@ impl From<EvolveError> for Failure {
             | EvolveError::OtherKind { .. }
             | EvolveError::BaseFails { .. }
             | EvolveError::PilotFails { .. } => Failure::Invalid(error.to_string()),
-            EvolveError::TimeUp { .. } => Failure::Incomplete(error.to_string()),
+            EvolveError::TimeUp { .. } | EvolveError::BudgetSpent => {
+                Failure::Incomplete(error.to_string())
+            }
             EvolveError::File(_) | EvolveError::Threads(_) => Failure::Failed(error.to_string()),
             EvolveError::Results(error) => error.into(),
             EvolveError::Stopped { .. } | EvolveError::Interrupted => {

@@ -40,6 +40,7 @@ impl From<SearchError> for Failure {
             SearchError::Folder(error) => error.into(),
             SearchError::Request(_)
             | SearchError::Stored(_)
+            | SearchError::TooLittleTime { .. }
             | SearchError::NothingToTune { .. }
             | SearchError::NothingFails { .. } => Failure::Invalid(error.to_string()),
             SearchError::Workers(_) => Failure::Incomplete(error.to_string()),
@@ -60,6 +61,7 @@ impl From<scenario::Error> for Failure {
 /// Optimizes the scenario in `file`.
 pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     arguments.reject_flags_of_campaigns()?;
+    let time_limit = TimeLimit::new(&arguments.time);
     let stack = arguments.from.as_deref().map(built_in::stack).transpose()?;
     let paths = Paths { scenario: file, stack: stack.as_deref(), overrides: &arguments.overrides };
     let seed = arguments.seed.map_or(scenario::DEFAULT_SEED, Seed);
@@ -83,9 +85,10 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     if arguments.dry_run {
         return dry_run(&plan, arguments.json);
     }
-    let outcome = search(arguments, &prepare(arguments)?, &size(&plan), |options, show| {
-        scenario::run(&plan, options, show, &interrupt::is_requested)
-    })?;
+    let outcome =
+        search(arguments, &prepare(arguments, time_limit)?, &size(&plan), |options, show| {
+            scenario::run(&plan, options, show, &interrupt::is_requested)
+        })?;
     finish(arguments, &outcome, &summary(&outcome.answer), Some(&built_in::argument(file)))
 }
 
@@ -99,15 +102,18 @@ pub(super) fn warn_of_plan(plan: &SearchPlan) {
 pub(super) fn pick(arguments: &Arguments) -> Result<(), Failure> {
     let folder = &arguments.campaign;
     let pick = Pick { point: arguments.point, without: Vec::new() };
-    let outcome = search(arguments, &prepare(arguments)?, "", |options, show| {
+    let prepared = prepare(arguments, TimeLimit::new(&arguments.time))?;
+    let outcome = search(arguments, &prepared, "", |options, show| {
         scenario::pick(folder, &pick, options, show, &interrupt::is_requested)
     })?;
     finish(arguments, &outcome, &summary(&outcome.answer), None)
 }
 
-/// Starts the clock, connects the workers and listens for Ctrl-C, once for a command.
-pub(super) fn prepare(arguments: &Arguments) -> Result<(Options, TimeLimit), Failure> {
-    let time_limit = TimeLimit::new(&arguments.time);
+/// Connects the workers and listens for Ctrl-C, once for a command.
+pub(super) fn prepare(
+    arguments: &Arguments,
+    time_limit: TimeLimit,
+) -> Result<(Options, TimeLimit), Failure> {
     let options = Options { workers: connect(arguments)?, ..arguments.options(time_limit) };
     interrupt::listen()?;
     Ok((options, time_limit))
@@ -183,11 +189,13 @@ fn connect(arguments: &Arguments) -> Result<Option<Arc<dyn Workers>>, Failure> {
 
 fn size(plan: &SearchPlan) -> String {
     let trials = grouped(plan.expected_trials().next_multiple_of(100));
+    let most = plan.trials_max().map(|most| format!(", at most {}", grouped(most)));
     format!(
-        "{}, from {}: {} settings to tune, about {trials} trials",
+        "{}, from {}: {} settings to tune, about {trials} trials{}",
         plan.inputs().scenario().name,
         plan.baseline,
-        plan.genes().len()
+        plan.genes().len(),
+        most.unwrap_or_default()
     )
 }
 

@@ -199,6 +199,7 @@ fn review_proposal(
         let grid = &mut Grid::new(table, model, Reach::of(model, &touches))?;
         let sides = [grid.side(&subject.version(&[])?)?, grid.side(&changed)?];
         let examination = Examination::new(grid, sides, &touches);
+        notes.extend(examination.note_on_sample.clone().map(|text| Remark { text, place: None }));
         progress(Event::planned(examination.grid, examination.expected_runs()));
         let found = Judgement::new(subject, examination).make(&mut not_judged)?;
         trials = grid.trials;

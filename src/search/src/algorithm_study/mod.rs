@@ -86,7 +86,7 @@ pub fn run(
 fn with_folder(error: SearchError, folder: PathBuf) -> SearchError {
     match error {
         SearchError::Folder(EvolveError::Interrupted) => {
-            EvolveError::Stopped { folder, best: None }.into()
+            EvolveError::Stopped { folder, best: None, report: None }.into()
         }
         error => error,
     }

@@ -1,12 +1,17 @@
-//! About how many trials each part of a search takes.
+//! The budget of a search: about how many trials each stage takes, and how many it may take.
 //!
-//! These estimates serve the progress display and the time limit.
+//! **Contract.** A search of a scenario reads no more than [`SearchPlan::trials_max`]. A stage may
+//! use its own share and what earlier stages have left, but nothing of a later one's. So the gate
+//! and the verdict always have theirs.
+
+use hms_study::outcomes::SERVICES_SAMPLED;
 
 use super::SearchPlan;
-use super::conditions::Condition;
 use super::method::{Check, Stage};
+use super::seeds::CASES_MIN;
 use super::stated::too_few_held_out;
 use crate::campaign::settings::FAULT_SEEDS;
+use crate::stages::guard::checks::{REPLAYS_MAX, SITE_CASES_MAX, SITES_MAX};
 
 /// The most candidates that run the validation seeds for a place on the front.
 pub(crate) const POINTS_MAX: usize = 8;
@@ -20,37 +25,162 @@ pub(crate) const STRESS_FINDINGS_MAX: usize = 3;
 pub(crate) const SUSPECTS: usize = 4;
 /// About the faults that an attack aims at what it has found.
 const AIMED_FAULTS: usize = 20;
-/// About how often the validation seeds are run by the survivors of a scaled model.
-const SURVIVOR_ROUNDS: usize = 12;
+/// The most trials that look into the single cases in which a candidate has done harm.
+const SINGLE_CASE_TRIALS_MAX: u64 = 2 * (REPLAYS_MAX + SITES_MAX * SITE_CASES_MAX) as u64;
 /// Candidates that are rated while the winner's changes are removed one by one: about two rounds of
 /// four changes.
 const REDUCED_CANDIDATES: usize = 8;
 /// About the new candidates on the curves of a winner's changes.
 const CURVE_POINTS: usize = 8;
-/// The trials of a review, and those for each service.
+/// The trials of a review: those of the whole system, of its tests, and those for each service.
 const REVIEW_TRIALS: usize = 150;
-const REVIEW_TRIALS_PER_SERVICE: usize = 35;
+const REVIEW_TEST_TRIALS: usize = 60;
+const REVIEW_TRIALS_PER_SERVICE: usize = 80;
+/// The candidates that the gate may check and have repaired, without and with a scaled model. A
+/// candidate that repeats most of an earlier one's trials takes less, so more of them fit.
+const GATE_ROUNDS_MAX: u64 = 6;
+const GATE_ROUNDS_SCALED: u64 = 3;
+/// The last generation ends after `--trials`. It may run so many candidates on all cases.
+const LAST_GENERATION_MEMBERS: u64 = 12;
+/// The share of a stage whose trials depend on the winner, as a multiple of the usual ones.
+const LEEWAY: u64 = 2;
+
+/// A part of a search that has a share of the budget, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Share {
+    /// With the gate's early look at the leader.
+    Generations,
+    Choice,
+    /// With the repairs and the choices that follow them.
+    Gate,
+    Verdict,
+    /// Second answers, evidence, curves and advice.
+    Explanation,
+}
+
+impl Share {
+    pub(crate) const ALL: [Share; 5] =
+        [Share::Generations, Share::Choice, Share::Gate, Share::Verdict, Share::Explanation];
+}
+
+/// Numbers of trials at the sizes of the generations, of the survivors and of the verdict.
+pub(crate) type BySize = [u64; 3];
 
 impl SearchPlan {
-    /// About how many trials there are in all, if the gate rejects no candidate.
+    /// About how many trials there are in all.
     pub fn expected_trials(&self) -> u64 {
-        let early_gate = if self.method.gates_early { self.gate_trials() } else { 0 };
-        self.search_trials + early_gate + self.choice_trials() + self.verdict_trials()
+        Share::ALL.into_iter().map(|share| self.expected_in(share)).sum()
     }
 
-    /// The trials that one candidate takes at the gate.
-    pub(crate) fn gate_trials(&self) -> u64 {
+    /// The most trials in all; `None` for a campaign, which its generations and analysis bound.
+    pub fn trials_max(&self) -> Option<u64> {
+        self.allowed_until(Share::Explanation)
+    }
+
+    /// The most trials from the start to the end of a share.
+    pub(crate) fn allowed_until(&self, last: Share) -> Option<u64> {
+        self.shares.map(|shares| shares[..=last as usize].iter().sum())
+    }
+
+    /// The plan with a share of the trials for each stage.
+    pub(super) fn with_shares(self) -> SearchPlan {
+        SearchPlan { shares: Some(Share::ALL.map(|share| self.allowed_in(share))), ..self }
+    }
+
+    fn allowed_in(&self, share: Share) -> u64 {
         let seeds = &self.seeds;
-        let services = self.inputs().scenario().services.len();
+        let trials = match share {
+            Share::Generations => {
+                let last_generation = LAST_GENERATION_MEMBERS * seeds.search_max as u64;
+                let early_gate = if self.method.gates_early { self.gate_round() } else { 0 };
+                self.search_trials + last_generation + LEEWAY * early_gate
+            }
+            Share::Gate if self.sizes.are_scaled() => GATE_ROUNDS_SCALED * self.gate_round(),
+            Share::Gate => GATE_ROUNDS_MAX * self.gate_round(),
+            Share::Verdict => {
+                // A condition whose result is open runs more seeds, and so do single cases of harm.
+                let longest = self.in_all_conditions(seeds.held_out_max, seeds.held_out_min);
+                2 * longest as u64 + SINGLE_CASE_TRIALS_MAX + self.reduction_trials()
+            }
+            Share::Choice | Share::Explanation => LEEWAY * self.expected_in(share),
+        };
+        trials.next_multiple_of(100)
+    }
+
+    pub(crate) fn expected_in(&self, share: Share) -> u64 {
+        self.expected_by_size(share).iter().sum()
+    }
+
+    /// About how many trials a share takes, if the gate rejects one candidate.
+    pub(crate) fn expected_by_size(&self, share: Share) -> BySize {
+        let seeds = &self.seeds;
+        let [screened, tested, _] = self.gate_by_size();
+        match share {
+            Share::Generations => {
+                let early_gate = if self.method.gates_early { screened + tested } else { 0 };
+                [self.search_trials + early_gate, 0, 0]
+            }
+            Share::Choice => [0, self.choice_trials(), 0],
+            // The baseline's side of the checks is known from then on.
+            Share::Gate if self.method.gates_early => [screened / 2, tested / 2, 0],
+            Share::Gate => [screened, tested, 0],
+            Share::Verdict => {
+                let mut trials =
+                    2 * self.in_all_conditions(seeds.held_out_min, seeds.held_out_others);
+                if let Some(campaign) = self.campaign() {
+                    let contenders = campaign.presets.len() + self.objectives().len() - 1;
+                    trials += contenders * self.scenarios().len() * seeds.held_out_min;
+                }
+                [0, 0, trials as u64]
+            }
+            Share::Explanation => {
+                let curves = CURVE_POINTS * seeds.of_curves().len() * self.scenarios().len();
+                let is_family = self.method.checks.contains(&Check::SingleCases);
+                let ranges = if is_family { 4 * SUSPECTED_VALUES * seeds.sensitivity } else { 0 };
+                // A third of the verdict's cases give the evidence for the changes.
+                let evidence = if is_family { seeds.held_out_min / 3 } else { 0 };
+                [curves + ranges + seeds.members, 0, evidence].map(|trials| trials as u64)
+            }
+        }
+    }
+
+    /// The fewest trials with which a share does its job at all.
+    pub(crate) fn least_by_size(&self, share: Share) -> BySize {
+        let seeds = &self.seeds;
+        match share {
+            // The baseline, and a few candidates.
+            Share::Generations => [4 * seeds.members as u64, 0, 0],
+            Share::Choice => [0, 3 * seeds.validation.len() as u64, 0],
+            Share::Gate => self.gate_by_size(),
+            Share::Verdict => {
+                let cases = if self.sizes.are_scaled() { CASES_MIN } else { seeds.held_out_min };
+                [0, 0, 2 * self.in_all_conditions(cases, seeds.held_out_others) as u64]
+            }
+            Share::Explanation => [0; 3],
+        }
+    }
+
+    /// The trials that one candidate takes at the gate: those that screen faults, and those that
+    /// test them.
+    fn gate_by_size(&self) -> BySize {
+        let services = self.inputs().scenario().services.len().min(SERVICES_SAMPLED);
         let of_check = |check: &Check| match check {
-            Check::SingleCases => 4 * SUSPECTED_VALUES * seeds.sensitivity,
-            Check::Review => REVIEW_TRIALS + REVIEW_TRIALS_PER_SERVICE * services,
+            Check::SingleCases => [0, 0],
+            Check::Review => {
+                [REVIEW_TRIALS + REVIEW_TRIALS_PER_SERVICE * services, REVIEW_TEST_TRIALS]
+            }
             Check::Stress => {
                 let attack = self.method.attack_faults + AIMED_FAULTS + SUSPECTS * FAULT_SEEDS;
-                2 * (attack + STRESS_FINDINGS_MAX * seeds.stress)
+                [2 * attack, 2 * STRESS_FINDINGS_MAX * self.seeds.stress]
             }
         };
-        self.method.checks.iter().map(of_check).sum::<usize>() as u64
+        let sum = |part: usize| self.method.checks.iter().map(|check| of_check(check)[part]).sum();
+        [sum(0), sum(1), 0].map(|trials: usize| trials as u64)
+    }
+
+    /// The trials that one candidate takes at the gate, with its repair and the next choice.
+    pub(crate) fn gate_round(&self) -> u64 {
+        self.gate_by_size().iter().sum::<u64>() + self.choice_trials()
     }
 
     /// The trials of one stack on `in_scenario` seeds of the scenarios, and `in_others` seeds of
@@ -62,29 +192,17 @@ impl SearchPlan {
     }
 
     /// The trials that choose the winner.
-    pub(crate) fn choice_trials(&self) -> u64 {
+    fn choice_trials(&self) -> u64 {
         let validation = self.seeds.validation.len();
         let points = if self.stages.contains(&Stage::Front) { POINTS_MAX } else { 0 };
         let finalists = (FINALISTS + 1 + points)
             * self.in_all_conditions(validation, self.seeds.validation_others);
-        let reduced = REDUCED_CANDIDATES * validation * self.scenarios().len();
-        (finalists + reduced) as u64 + self.survivor_trials()
+        finalists as u64 + self.reduction_trials()
     }
 
-    /// The trials of the checks, the verdict and its explanation, if the winner needs no repair.
-    pub(crate) fn verdict_trials(&self) -> u64 {
-        let seeds = &self.seeds;
-        let mut trials = 2 * self.in_all_conditions(seeds.held_out_min, seeds.held_out_others);
-        if let Some(campaign) = self.campaign() {
-            let contenders = campaign.presets.len() + self.objectives().len() - 1;
-            trials += contenders * self.scenarios().len() * seeds.held_out_min;
-        }
-        trials as u64 + self.gate_trials() + self.curve_trials()
-    }
-
-    /// The trials for the charts: the curves of the winner's changes, and the rule by hand.
-    pub(crate) fn curve_trials(&self) -> u64 {
-        (CURVE_POINTS * self.seeds.of_curves().len() * self.scenarios().len()) as u64
+    /// The trials that remove the winner's changes one by one.
+    fn reduction_trials(&self) -> u64 {
+        (REDUCED_CANDIDATES * self.seeds.validation.len() * self.scenarios().len()) as u64
     }
 
     /// Says so if the budget of the generations is too small to find anything that a verdict could
@@ -103,23 +221,5 @@ impl SearchPlan {
              {members} of them, and each candidate as many before it can lead. Give it at least \
              {needed}."
         ))
-    }
-
-    /// The trials of the choice that run at the larger size of the survivors.
-    pub(crate) fn survivor_trials(&self) -> u64 {
-        let trials = SURVIVOR_ROUNDS * self.seeds.validation.len();
-        if self.sizes.are_scaled() { trials as u64 } else { 0 }
-    }
-
-    /// The trials that run at full size after a search on a scaled model.
-    pub(super) fn full_size_trials(&self) -> u64 {
-        let in_scenario = self.seeds.held_out_min;
-        let in_others = (Condition::ALL.len() - 1) * self.seeds.held_out_others;
-        // A third more give the evidence for each change.
-        if self.sizes.are_scaled() {
-            (2 * (in_scenario + in_others) + in_scenario / 3) as u64
-        } else {
-            0
-        }
     }
 }

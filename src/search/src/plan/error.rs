@@ -48,6 +48,19 @@ pub enum SearchError {
         /// What to add to the scenario.
         advice: String,
     },
+    /// The time limit leaves too little for the gate and the verdict.
+    #[error(
+        "--minutes: the limit is too short. No change is recommended without the checks for harm \
+         and the verdict, which need about {} here\n  fix: give it at least --minutes {minutes}, \
+         or use more cores",
+        super::pace::rough_time(*needed)
+    )]
+    TooLittleTime {
+        /// The least time of a search.
+        needed: std::time::Duration,
+        /// A limit that will do.
+        minutes: f64,
+    },
     /// A trial that the comparison needs has failed.
     #[error(
         "{0}\nRaise `run.events_max` or `run.pending_max` in the scenario if it has reached one \

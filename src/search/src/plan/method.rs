@@ -4,6 +4,7 @@
 
 use hms_inputs::Inputs;
 
+use super::budget::Share;
 use super::conditions::Condition;
 use super::sizes::Sizes;
 use crate::campaign::settings::Settings;
@@ -47,6 +48,21 @@ pub(crate) enum Stage {
     Explain,
     Contest,
     Analyze,
+}
+
+impl Stage {
+    /// The share of the budget that it uses.
+    pub(crate) fn share(self) -> Share {
+        match self {
+            Stage::Evolve => Share::Generations,
+            Stage::Choose | Stage::Front => Share::Choice,
+            Stage::Guard => Share::Gate,
+            Stage::Confirm => Share::Verdict,
+            Stage::OfferReplicas | Stage::Explain | Stage::Contest | Stage::Analyze => {
+                Share::Explanation
+            }
+        }
+    }
 }
 
 /// A part of the genetic search. The benchmark can leave it out, to measure what it gains.
@@ -94,6 +110,17 @@ pub(crate) enum Check {
     Stress,
 }
 
+impl Check {
+    /// Its name in a sentence.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Check::SingleCases => "a closer look at its worst cases",
+            Check::Review => "the review under single faults",
+            Check::Stress => "the stress test",
+        }
+    }
+}
+
 /// The choices that depend on the kind of search.
 #[derive(Clone, Debug)]
 pub(crate) struct Method {
@@ -123,8 +150,9 @@ pub(crate) struct Method {
     pub(crate) reference: Option<Rule>,
     /// Whether a baseline in which nothing fails is refused.
     pub(crate) needs_failures: bool,
-    /// Whether a time limit stops the trials, since one generation can take longer than the limit.
-    pub(crate) stops_at_time_limit: bool,
+    /// Whether a time limit that leaves no room for the verdict is refused. A campaign may be run
+    /// in parts instead.
+    pub(crate) needs_time_for_verdict: bool,
 }
 
 impl Shape {
@@ -166,8 +194,11 @@ impl Method {
             (Check::Stress, stress),
             (Check::Review, is_reviewed),
         ];
+        // Two thirds of an attack are single faults, which a review has too.
+        let attack_faults = (search_trials / TRIALS_PER_ATTACK).clamp(ATTACK_MIN, ATTACK_MAX);
         let attack_faults =
-            (search_trials / TRIALS_PER_ATTACK).clamp(ATTACK_MIN, ATTACK_MAX) as usize;
+            if is_reviewed { attack_faults.div_ceil(3).max(ATTACK_MIN) } else { attack_faults };
+        let attack_faults = attack_faults as usize;
 
         let is_scaled = shape.sizes.are_scaled();
         // The gate of a large system has trials at full size, and a campaign counts generations.
@@ -201,7 +232,7 @@ impl Method {
                 Rule::OfThumb
             }),
             needs_failures: !shape.is_campaign,
-            stops_at_time_limit: shape.is_campaign,
+            needs_time_for_verdict: !shape.is_campaign,
         };
 
         if shape.is_campaign {

@@ -46,7 +46,7 @@ use crate::stress::faults::{Budget, FaultSpace};
 pub(crate) const KNEE: &str = "knee";
 /// The version of the search method. A search does not resume a folder of another version, so that
 /// folder keeps its result.
-pub(crate) const METHOD: u32 = 9;
+pub(crate) const METHOD: u32 = 10;
 /// The default number of search trials for each gene, and the least and most in all.
 const TRIALS_PER_GENE: u64 = 8;
 const TRIALS_MIN: u64 = 800;
@@ -68,6 +68,8 @@ pub struct SearchPlan {
     /// with a time limit leaves that out.
     pub analysis: Option<Baselines>,
     pub(crate) stages: Vec<Stage>,
+    /// The most trials of each [`Share`](budget::Share); `None` for a campaign.
+    pub(crate) shares: Option<[u64; 5]>,
     pub(crate) method: Method,
     pub(crate) seeds: Seeds,
     pub(crate) sizes: Sizes,
@@ -156,7 +158,7 @@ impl SearchPlan {
             settings: Settings::of_scenario(inputs.seed(), algorithm, trials, has_episodes),
             shape: Shape { is_campaign: false, has_episodes, sizes },
         })?;
-        Ok(SearchPlan { left_out, ..plan })
+        Ok(SearchPlan { left_out, ..plan }.with_shares())
     }
 
     /// Derives the stages, the method, the seeds and the conditions from what was stated.
@@ -181,6 +183,7 @@ impl SearchPlan {
             search_trials,
             analysis: None,
             stages: shape.stages(criteria.objectives.len()),
+            shares: None,
             method: Method::new(shape, inputs, &settings, search_trials, stress),
             seeds: Seeds::new(shape, inputs, &settings),
             sizes: shape.sizes,

@@ -1,28 +1,32 @@
-//! How long a search will take, from the first moments of a trial at each size. Only a time limit
-//! lets that change a result.
+//! How long the stages of a search take, and how they share a time limit. Only such a limit lets
+//! the clock change a result.
 
 use std::time::Duration;
 
 use hms_inputs::cost::estimate;
-use hms_study::outcomes::Size;
+use hms_study::outcomes::{Size, Table};
 
 use super::SearchPlan;
+use super::budget::{BySize, Share};
 
-/// A search with fewer events takes about a minute at most, and is not timed.
+/// A search with fewer events takes about a minute at most, and is timed only under a time limit.
 const EVENTS_MIN: f64 = 2e8;
 /// About the share of a run that passes until it has settled.
 const UNTIL_SETTLED: f64 = 0.6;
+/// About the share of the trials that repeat no other, if the stack is that of a real system.
+const SIMULATED: f64 = 0.7;
+/// A timed start counts as much as so many trials that have run.
+const WEIGHT_OF_START: f64 = 8.0;
 /// A longer search says how to shorten it.
 const LONG: Duration = Duration::from_secs(3_600);
+/// A stage leaves so many times the expected time of the later ones, which may be slower.
+const RESERVE: f64 = 1.3;
+/// The later stages get at most this share of a time limit, unless they cannot do with less.
+const LATER_SHARE_MAX: f64 = 0.75;
 
-/// The seconds by which one more trial delays the search: in the generations, in the race of the
-/// survivors, and in the verdict.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Pace {
-    search: f64,
-    survivors: f64,
-    verdict: f64,
-}
+/// The seconds by which one more trial delays the search, at each of its sizes.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Pace([f64; 3]);
 
 /// How long a search will take.
 #[derive(Clone, Debug)]
@@ -31,58 +35,92 @@ pub struct Estimate {
     pub text: String,
     /// Whether it is over an hour.
     pub is_long: bool,
-    /// Whether the time limit leaves too little for the verdict.
-    pub is_too_short: bool,
+}
+
+/// Whether a search takes long enough to say so at its start.
+pub(crate) fn is_worth_announcing(plan: &SearchPlan) -> bool {
+    let events = estimate(plan.inputs()).events * plan.expected_trials() as f64;
+    plan.sizes.are_scaled() || events >= EVENTS_MIN
 }
 
 impl Pace {
-    /// The pace of a search whose trials all have the same size.
-    fn even(seconds: f64) -> Pace {
-        Pace { search: seconds, survivors: seconds, verdict: seconds }
-    }
-
-    /// Times the start of a trial at each size; `None` for a short search.
-    pub(crate) fn measure(plan: &SearchPlan, workers: usize) -> Option<Pace> {
-        let sizes = plan.sizes;
-        let events = estimate(plan.inputs()).events * plan.expected_trials() as f64;
-        let time = |size: Size| size.seconds_of_run(plan.inputs()) / workers as f64;
-        if sizes.are_scaled() {
-            let share = if hms_trial::is_stationary(plan.inputs().scenario()) {
-                UNTIL_SETTLED
-            } else {
-                1.0
-            };
-            Some(Pace {
-                search: share * time(sizes.search),
-                survivors: share * time(sizes.survivors),
-                verdict: share * time(sizes.verdict),
-            })
-        } else {
-            (events >= EVENTS_MIN).then(|| Pace::even(time(Size::Whole)))
+    /// Times the start of a trial at each size.
+    pub(crate) fn measure(plan: &SearchPlan, workers: usize) -> Pace {
+        let inputs = plan.inputs();
+        let simulated = if inputs.stack().systems.is_empty() { 1.0 } else { SIMULATED };
+        let time = |size: Size| simulated * size.seconds_of_run(inputs) / workers as f64;
+        if !plan.sizes.are_scaled() {
+            return Pace([time(Size::Whole); 3]);
         }
+
+        let share = if hms_trial::is_stationary(inputs.scenario()) { UNTIL_SETTLED } else { 1.0 };
+        Pace(plan.sizes.all().map(|size| share * time(size)))
     }
 
-    /// Keeps the pace only if later trials are larger than the first ones. Otherwise the trials so
-    /// far tell how much time is left.
-    pub(crate) fn if_uneven(self, plan: &SearchPlan) -> Option<Pace> {
-        plan.sizes.are_scaled().then_some(self)
+    /// The same, corrected by the trials that have run since.
+    pub(crate) fn updated(self, plan: &SearchPlan, table: &Table<'_>) -> Pace {
+        let mut seconds = self.0;
+        for (seconds, size) in seconds.iter_mut().zip(plan.sizes.all()) {
+            let Some((observed, trials)) = table.pace(size.divisor()) else { continue };
+            let weight = if *seconds > 0.0 { WEIGHT_OF_START } else { 0.0 };
+            *seconds = (weight * *seconds + trials as f64 * observed) / (weight + trials as f64);
+        }
+        Pace(seconds)
     }
 
-    /// The time of the last so many trials of the search, which end with the larger sizes.
-    pub(crate) fn time_of(self, plan: &SearchPlan, trials: u64) -> Duration {
-        let survivors = plan.survivor_trials();
-        let verdict = plan.full_size_trials();
-        let search = trials.saturating_sub(survivors + verdict);
-        let survivors = survivors.min(trials.saturating_sub(verdict));
-        let seconds = search as f64 * self.search
-            + survivors as f64 * self.survivors
-            + verdict as f64 * self.verdict;
+    pub(crate) fn time_of(self, trials: BySize) -> Duration {
+        let seconds = trials.iter().zip(self.0).map(|(count, each)| *count as f64 * each).sum();
         Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX)
+    }
+
+    /// The expected time of the shares after one, or else of all.
+    pub(crate) fn time_after(self, plan: &SearchPlan, share: Option<Share>) -> Duration {
+        self.sum_after(share, |later| plan.expected_by_size(later))
+    }
+
+    /// The least time in which those shares do their jobs.
+    pub(crate) fn least_after(self, plan: &SearchPlan, share: Option<Share>) -> Duration {
+        self.sum_after(share, |later| plan.least_by_size(later))
+    }
+
+    fn sum_after(self, share: Option<Share>, trials: impl Fn(Share) -> BySize) -> Duration {
+        let later = Share::ALL.into_iter().filter(|later| Some(*later) > share);
+        later
+            .map(|later| self.time_of(trials(later)))
+            .fold(Duration::ZERO, Duration::saturating_add)
+    }
+
+    /// The part of a time limit that a share has to leave to the later ones.
+    pub(crate) fn reserve_after(
+        self,
+        plan: &SearchPlan,
+        share: Share,
+        limit: Duration,
+    ) -> Duration {
+        let least = self.least_after(plan, Some(share)).as_secs_f64();
+
+        // Repairs come before a longer verdict, since nothing is recommended unless one passes.
+        let wanted = match share {
+            Share::Generations | Share::Choice => {
+                let repair = self.time_of(plan.least_by_size(Share::Gate));
+                let later = self.time_after(plan, Some(share)).saturating_add(repair);
+                let all = self.time_after(plan, Some(Share::Generations)).saturating_add(repair);
+                let most = LATER_SHARE_MAX * limit.as_secs_f64();
+                later.as_secs_f64() * RESERVE.min(most / all.as_secs_f64())
+            }
+            Share::Gate | Share::Verdict | Share::Explanation => 0.0,
+        };
+        Duration::try_from_secs_f64(wanted.max(RESERVE * least)).unwrap_or(Duration::MAX)
+    }
+
+    /// The time limit that a search needs at least.
+    pub(crate) fn least_limit(self, plan: &SearchPlan) -> Duration {
+        self.least_after(plan, None).mul_f64(RESERVE)
     }
 
     /// The trials of a verdict that fit into this time.
     pub(crate) fn verdict_trials_in(self, time: Duration) -> usize {
-        (time.as_secs_f64() / self.verdict) as usize
+        (time.as_secs_f64() / self.0[2]) as usize
     }
 
     pub(crate) fn estimate(
@@ -91,26 +129,10 @@ impl Pace {
         workers: usize,
         limit: Option<Duration>,
     ) -> Estimate {
-        let whole = self.time_of(plan, plan.expected_trials());
-        // A campaign stops at its limit. Any other search still chooses and confirms.
-        let rest = plan.choice_trials() + plan.verdict_trials();
-        let least = match (&plan.campaign, plan.sizes.are_scaled()) {
-            (Some(_), _) => Duration::ZERO,
-            (None, true) => self.time_of(plan, rest) / 2,
-            (None, false) => self.time_of(plan, rest),
-        };
-        let time = limit.map_or(whole, |limit| whole.min(limit.max(least)));
+        let time = self.time_after(plan, None).min(limit.unwrap_or(Duration::MAX));
         let cores = hms_machine::format::counted(workers, "core");
         let mut text = format!("This search takes about {} on {cores}.", rough_time(time));
-        let is_too_short = limit.is_some_and(|limit| limit < least);
-        if is_too_short {
-            // The generations should get as much time as the rest.
-            text += &format!(
-                " The time limit is too short for its choice and verdict, so it tries few \
-                 candidates and ends late. Give it at least {}.",
-                rough_time(whole.min(least.saturating_mul(2)))
-            );
-        }
+
         let is_long = time > LONG;
         if is_long {
             text += &format!(
@@ -118,15 +140,16 @@ impl Pace {
                 ways_to_shorten(plan, limit).join(", ")
             );
         }
-        Estimate { text, is_long, is_too_short }
+        Estimate { text, is_long }
     }
 }
 
-/// A time in whole minutes, hours or days.
+/// A time in tens of seconds, or in whole minutes, hours or days.
 pub fn rough_time(time: Duration) -> String {
     let minutes = time.as_secs_f64() / 60.0;
     let (count, unit) = match minutes {
-        ..120.0 => (minutes, "minute"),
+        ..1.5 => (10.0 * (6.0 * minutes).round().max(1.0), "second"),
+        1.5..120.0 => (minutes, "minute"),
         120.0..2_880.0 => (minutes / 60.0, "hour"),
         _ => (minutes / 1_440.0, "day"),
     };
@@ -151,6 +174,7 @@ fn ways_to_shorten(plan: &SearchPlan, limit: Option<Duration>) -> Vec<&'static s
     ways.push("shorten `run.duration`");
     ways
 }
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -161,17 +185,14 @@ mod tests {
     fn a_search_of_over_an_hour_says_how_to_shorten_it_unless_a_limit_does() {
         let request = Request { full_size: true, trials: Some(10_000), ..Request::default() };
         let plan = SearchPlan::new(&fixture::inputs(1), "default", &request).unwrap();
-        let long = Pace::even(1.0).estimate(&plan, 2, None);
+        let long = Pace([1.0; 3]).estimate(&plan, 2, None);
         assert!(long.is_long && long.text.contains("about 3 hours on 2 cores"), "{}", long.text);
         assert!(long.text.contains("leave out --full-size, set --minutes"), "{}", long.text);
         let limit = Some(Duration::from_secs(1_800));
         assert_eq!(
-            Pace::even(1.0).estimate(&plan, 1, limit).text,
+            Pace([1.0; 3]).estimate(&plan, 1, limit).text,
             "This search takes about 30 minutes on 1 core."
         );
-        assert!(
-            Pace::even(60.0).estimate(&plan, 1, limit).is_long,
-            "no limit shortens this verdict"
-        );
+        assert!(Some(Pace([60.0; 3]).least_limit(&plan)) > limit, "no limit shortens this verdict");
     }
 }

@@ -3,7 +3,7 @@
 //! | step | size |
 //! |---|---|
 //! | generations (2,000 trials), stress test, `Find out`, weak points | A *scaled model* with as few as 20 requests a second and about the same utilization: requests and timeouts take longer, and there are fewer workers. |
-//! | the choice, the shares of the gain, the figures of the stress test and of a front | Up to five times that load. Counts and limits are tried at other values, since they scale badly. |
+//! | the choice, the shares of the gain, the tests of the gate, the figures of a front | Up to five times that load. Counts and limits are tried at other values, since they scale badly. |
 //! | the verdict, and collapses that a scaled model has shown | Full size: 36 to 144 episodes, or 12 to 48 seeds of your own faults, and two seeds of each other condition. |
 //!
 //! The gain in the choice decides how many cases the verdict gets; the time estimate assumes the
@@ -37,6 +37,11 @@ impl Sizes {
             survivors: Size::OneIn(halfway.max(divisor.div_ceil(GROWTH_MAX))),
             verdict: Size::OneIn(1),
         }
+    }
+
+    /// In their order.
+    pub(crate) fn all(self) -> [Size; 3] {
+        [self.search, self.survivors, self.verdict]
     }
 
     pub(crate) fn are_scaled(self) -> bool {

@@ -47,6 +47,10 @@ pub(crate) enum Obstacle {
 }
 
 impl Rated {
+    /// The baseline, which is always feasible.
+    pub(crate) const BASELINE: Rated =
+        Rated { changes: Changes::new(), gain: 0.0, score: 0.0, violation: 0.0, obstacle: None };
+
     pub(crate) fn is_feasible(&self) -> bool {
         self.violation == 0.0
     }

@@ -12,7 +12,9 @@ use hms_evolve::run::Evaluation;
 use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
-use hms_study::outcomes::{Cases, Figure, Occasion, Paired, Reading, Size, Stopped, Table, ranked};
+use hms_study::outcomes::{
+    Allowance, Cases, Figure, Occasion, Paired, Reading, Size, Stopped, Table, ranked,
+};
 use hms_study::trials::Measured;
 
 use super::hazard::{CASES, Hazard};
@@ -147,6 +149,15 @@ impl<'a> Trials<'a> {
         let result = work(self);
         self.size = before;
         result
+    }
+
+    /// Does some work that the search can do without; `None` if the budget has no room for it.
+    pub(crate) fn if_there_is_room<T>(
+        &mut self,
+        work: impl FnOnce(&mut Self) -> Result<T, Stopped>,
+    ) -> Result<Option<T>, Stopped> {
+        let table = self.table;
+        table.within(Allowance::default(), || work(self))
     }
 
     /// Goes on at another size. Returns the one before.
@@ -567,7 +578,9 @@ impl<'a> Trials<'a> {
     /// The number of seeds on which a candidate has run the scenario, and its mean figures on those
     /// that did not fail.
     pub(crate) fn overall(&self, changes: &Changes) -> (u64, Option<Figures>) {
-        let known = &self.known[&self.key(changes, Condition::Scenario)];
+        let Some(known) = self.known.get(&self.key(changes, Condition::Scenario)) else {
+            return (0, None);
+        };
         let figures: Vec<_> =
             known.values().flatten().map(|observed| observed.figures.clone()).collect();
         (known.len() as u64, (!figures.is_empty()).then(|| self.criteria.over(&figures)))

@@ -94,16 +94,18 @@ pub(crate) fn best_so_far(folder: &Path) -> Option<PathBuf> {
     Some(stack_path(folder, SO_FAR)).filter(|path| path.is_file())
 }
 
+/// Writes the best candidate so far, with the `report` on it as a comment.
 pub(crate) fn write_best_so_far(
     folder: &Path,
     plan: &SearchPlan,
     changes: &Changes,
+    report: Option<&str>,
 ) -> Result<(), FileError> {
-    let text = stack_text(
-        plan,
-        "The best candidate so far. It is not confirmed on held-out seeds.",
-        &plan.space.difference(changes),
-    );
+    let report =
+        report.unwrap_or("The best candidate so far. It is not confirmed on held-out seeds.");
+    let lines: Vec<String> =
+        report.lines().map(|line| line.replace(char::is_control, " ")).collect();
+    let text = stack_text(plan, &lines.join("\n# "), &plan.space.difference(changes));
     files::replace(&stack_path(folder, SO_FAR), text.as_bytes())
 }
 

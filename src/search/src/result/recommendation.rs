@@ -352,8 +352,8 @@ impl Recommendation {
         let mut setbacks = Vec::from_iter(findings.iter().flat_map(Judged::setbacks));
         let mut objection = self.tolerance.objection(&findings, Evidence::Verdict);
         if scenarios[0].scenario().episodes.is_some() && objection.is_none() {
-            let (findings, _) =
-                review(&table, &scenarios[0].with_seed(GATE_SEED), stack, &criteria)?;
+            let model = scenarios[0].with_seed(GATE_SEED);
+            let findings = review(&table, &model, stack, &criteria, Size::Whole)?.findings;
             objection = self.tolerance.objection(&findings, Evidence::Review);
             setbacks.extend(findings.iter().flat_map(Judged::setbacks));
         }

@@ -21,15 +21,28 @@ impl Run<'_> {
     /// Chooses among the population. The winner is the baseline only if the search has found nothing
     /// else.
     pub(super) fn choose(&mut self) -> Result<(), Stopped> {
-        self.show(Phase::Choosing, self.later_trials());
-        let finalists = if self.plan.sizes.are_scaled() {
-            super::survivors::choose(&mut self.trials, &self.search)?
-        } else {
-            let Self { search, trials, .. } = self;
-            choose_among(trials, &search.scoring, &search.finalists(), &search.choice_seeds())?
-        };
-        self.set_finalists(finalists);
-        Ok(())
+        self.show(Phase::Choosing);
+        let finalists = self.within(self.share, |run| {
+            let Self { plan, search, trials, .. } = run;
+            if plan.sizes.are_scaled() {
+                super::survivors::choose(trials, search)
+            } else {
+                choose_among(trials, &search.scoring, &search.finalists(), &search.choice_seeds())
+            }
+        })?;
+
+        // Without room for a choice, the generations have made it.
+        let leader = self.search.population.first().filter(|leader| leader.score > 0.0);
+        let leader = leader.cloned().unwrap_or(Rated::BASELINE);
+        self.set_winner(finalists.unwrap_or_else(|| vec![leader]))
+    }
+
+    /// Takes over the result of a choice. The result gives the winner's figures on the validation
+    /// seeds.
+    pub(super) fn set_winner(&mut self, finalists: Vec<Rated>) -> Result<(), Stopped> {
+        self.front = vec![finalists[0].changes.clone()];
+        self.finalists = finalists;
+        self.trials.run(&self.front, &[(Condition::Scenario, &self.plan.seeds.validation)])
     }
 }
 
@@ -52,22 +65,22 @@ pub(crate) fn choose_among(
         return rate(trials, scoring, &[Changes::new()], validation);
     }
 
-    // Pruning repeats, since removing one change can make another needless.
-    while let Some(simpler) = prune(trials, scoring, &finalists[0], sample)? {
-        finalists.retain(|finalist| finalist.changes != simpler.changes);
-        finalists.insert(0, simpler);
-    }
-
-    while let Some(milder) = milder_twin(trials, scoring, &finalists[0], sample)? {
-        finalists.retain(|finalist| finalist.changes != milder.changes);
-        finalists.insert(0, milder);
-    }
+    // Pruning repeats, since removing one change can make another needless. Each step leaves a
+    // winner, so it can stop after any.
+    trials.if_there_is_room(|trials| {
+        for step in [prune, milder_twin] {
+            while let Some(better) = step(trials, scoring, &finalists[0], sample)? {
+                finalists.retain(|finalist| finalist.changes != better.changes);
+                finalists.insert(0, better);
+            }
+        }
+        Ok(())
+    })?;
 
     // The result gives the figures of all finalists on the validation seeds.
     if !seeds.starts_with(validation.scenario) {
         finalists.truncate(1);
     }
-    trials.run(&[finalists[0].changes.clone()], &[(Condition::Scenario, validation.scenario)])?;
     Ok(finalists)
 }
 

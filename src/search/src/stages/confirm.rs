@@ -8,11 +8,11 @@ use hms_study::outcomes::Stopped;
 use hms_study::outcomes::difference::pairs_for_power;
 
 use super::evolve::SearchEnd;
-use super::explain::evidence;
 use super::verdict::{Comparison, Confirmation, Finding, Hearing};
-use super::{Phase, Run, Surroundings};
+use super::{Phase, Run};
 use crate::genes::space::Changes;
 use crate::plan::SearchError;
+use crate::plan::budget::Share;
 use crate::plan::conditions::Condition;
 use crate::plan::method::Check;
 use crate::plan::seeds::{CASES_MIN, Sample};
@@ -29,17 +29,18 @@ impl Run<'_> {
     /// verdicts are allowed.
     pub(super) fn confirm(&mut self) -> Result<(), SearchError> {
         loop {
-            self.show(Phase::Confirming, self.plan.verdict_trials());
+            self.share = Share::Verdict;
+            self.show(Phase::Confirming);
             let mut confirmation = self.reach_verdict()?;
 
             // Only harm or an exceeded limit leads to another verdict. Trying again after an
             // inconclusive one would confirm gains that are only chance.
-            let has_verdicts_left = self.effort.earlier_verdicts + 1 < VERDICTS_MAX;
+            let has_verdicts_left = self.effort.earlier_verdicts + 1 < VERDICTS_MAX
+                && self.has_room_for_gate(Share::Gate, 1);
             if has_verdicts_left
                 && (self.guard.wants_another() || self.object_to_limits(&confirmation)?)
             {
-                self.replace_winner()?;
-                self.guard()?;
+                self.guard_another()?;
                 if !self.winner().is_empty() {
                     self.effort.earlier_verdicts += 1;
                 }
@@ -82,6 +83,9 @@ impl Run<'_> {
     /// noted, and those beyond the tolerance become objections to the winner.
     fn reach_verdict(&mut self) -> Result<Confirmation, SearchError> {
         let plan = self.plan;
+
+        // The result needs the share of each change, and the rest of the budget may go to the verdict.
+        self.gainful_cases()?;
         let count = self.cases_needed(&self.winner().clone(), &self.scoring_of_gains());
         let seeds = plan.seeds.held_out(self.winner(), self.effort.earlier_verdicts, count);
         let sample = Sample::new(&seeds, &seeds[..plan.seeds.held_out_others]);
@@ -123,40 +127,27 @@ impl Run<'_> {
         let counts: Vec<usize> = (seeds.held_out_min..=seeds.held_out_max).step_by(step).collect();
         let needed = pairs_for_power(&gains, &counts);
 
-        let Surroundings { began, time: Some(time), pace: Some(pace), .. } = self.surroundings
-        else {
-            return needed;
-        };
+        let Some(time_left) = self.time_left() else { return needed };
 
         // Each case takes two trials, and about one more for the rest of the verdict.
-        let in_time =
-            (pace.verdict_trials_in(time.saturating_sub(began.elapsed())) / 3).max(CASES_MIN);
+        let fewest = if self.plan.sizes.are_scaled() { CASES_MIN } else { seeds.held_out_min };
+        let in_time = (self.pace().verdict_trials_in(time_left) / 3).max(fewest);
         if in_time < needed {
             self.effort.ended = SearchEnd::Time;
         }
         needed.min(in_time)
     }
 
-    /// Runs the trials of the verdict and of its evidence in one batch, since each batch takes as
-    /// long as its longest trial.
+    /// Runs the trials of the verdict in one batch, since each batch takes as long as its longest
+    /// trial.
     fn run_held_out(&mut self, sample: Sample<'_>) -> Result<(), Stopped> {
-        let winner = &self.winner().clone();
+        let winner = &[self.winner().clone()];
 
         // The verdict may have few cases at the higher load. So more of them run at the cheaper
         // size of the choice, to find collapses.
         let more = &sample.scenario[..self.plan.seeds.held_out_higher_load];
-        self.trials.run(std::slice::from_ref(winner), &[(Condition::HigherLoad, more)])?;
+        self.trials.run(winner, &[(Condition::HigherLoad, more)])?;
 
-        let gainful = self.gainful_cases()?;
-        let parts = evidence::first_runs(&mut self.trials, winner, [&gainful, sample.scenario])?;
-        let mut runs: Vec<_> = parts
-            .iter()
-            .map(|(rest, seeds)| (rest, Condition::Scenario.into(), &seeds[..]))
-            .collect();
-        for (condition, seeds) in sample.batches() {
-            runs.extend([BASELINE, winner].map(|row| (row, condition.into(), seeds)));
-        }
-
-        self.trials.at(self.plan.sizes.verdict, |trials| trials.run_each(runs.into_iter()))
+        self.trials.at(self.plan.sizes.verdict, |trials| trials.run(winner, &sample.batches()))
     }
 }

@@ -97,7 +97,7 @@ impl Run<'_> {
             evaluator: &campaign.evaluator(self.trials.table)?,
             verdict,
             trials: *trials,
-            show: &|text| self.show(Phase::Analyzing(text.to_owned()), *trials),
+            show: &|text| self.show(Phase::Analyzing(text.to_owned())),
         };
         let finalists =
             self.finalists.iter().map(|finalist| campaign.space.apply(&finalist.changes));

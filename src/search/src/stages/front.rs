@@ -37,9 +37,13 @@ pub struct Point {
 
 impl Run<'_> {
     pub(super) fn find_front(&mut self) -> Result<(), Stopped> {
-        let winner = self.finalists.swap_remove(0);
+        let winner = self.finalists[0].clone();
         let sample = self.plan.seeds.validation_sample();
-        self.finalists = validate(&mut self.trials, &self.search, winner, sample)?;
+        let front = self.within(self.share, |run| {
+            validate(&mut run.trials, &run.search, winner.clone(), sample)
+        })?;
+
+        self.finalists = front.unwrap_or_else(|| vec![winner]);
         self.front = self.finalists.iter().map(|point| point.changes.clone()).collect();
         Ok(())
     }

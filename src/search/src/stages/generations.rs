@@ -6,6 +6,7 @@ use super::evolve::{Search, SearchEnd};
 use super::{Phase, Run, SearchProgress};
 use crate::goals::objective::Objective;
 use crate::plan::SearchError;
+use crate::plan::budget::Share;
 use crate::plan::change::stored_changes;
 use crate::plan::conditions::Condition;
 use crate::rating::objective::{baseline_figures, objective};
@@ -35,9 +36,9 @@ impl Run<'_> {
     /// criterion holds.
     pub(super) fn evolve(&mut self) -> Result<(), SearchError> {
         self.record()?;
-        if self.search.try_rules(&mut self.trials)? {
-            self.record()?;
-        }
+        self.within(Share::Generations, |run| {
+            if run.search.try_rules(&mut run.trials)? { run.record() } else { Ok(()) }
+        })?;
 
         // A campaign whose budget is spent still runs one generation in its last phase.
         let mut is_spent = false;
@@ -49,27 +50,43 @@ impl Run<'_> {
                 self.search.follow(self.course.clone());
             }
 
-            self.search.next_trade_off(&mut self.trials)?;
-            self.run_generation()?;
-
-            // The hazards that the gate finds early steer the remaining generations. If it rejects
-            // the leader, the search goes on even though it had converged.
-            let end = self.search.end(&mut self.trials)?;
-            let has_converged = end == Some(SearchEnd::Converged);
-            if is_gate_due && (has_converged || (end.is_none() && self.is_ripe_for_gate())) {
-                is_gate_due = false;
-                if !self.is_time_up(self.plan.gate_trials()) && self.guard_leader()? {
-                    continue;
-                }
-            }
-
-            match end.or(self.is_time_up(0).then_some(SearchEnd::Time)) {
+            let step = |run: &mut Self| run.advance(&mut is_gate_due);
+            let end = match self.within(Share::Generations, step)? {
+                Some(end) => end,
+                None => Some(self.end_early()?),
+            };
+            match end.or(self.is_late_for(Share::Generations).then_some(SearchEnd::Time)) {
                 Some(end) if phase == self.plan.last_phase() => break end,
                 end => is_spent |= matches!(end, Some(SearchEnd::Trials | SearchEnd::Time)),
             }
         };
 
         Ok(self.search.use_equal_weights(&mut self.trials)?)
+    }
+
+    /// Runs a generation, and then the gate if it is due. Returns why the search ends, if it does.
+    fn advance(&mut self, is_gate_due: &mut bool) -> Result<Option<SearchEnd>, SearchError> {
+        self.search.next_trade_off(&mut self.trials)?;
+        self.run_generation()?;
+
+        // The hazards that the gate finds early steer the remaining generations. If it rejects
+        // the leader, the search goes on even though it had converged.
+        let end = self.search.end(&mut self.trials)?;
+        let has_converged = end == Some(SearchEnd::Converged);
+        if *is_gate_due && (has_converged || (end.is_none() && self.is_ripe_for_gate())) {
+            *is_gate_due = false;
+            if self.has_room_for_gate(Share::Generations, 1) && self.guard_leader()? {
+                return Ok(None);
+            }
+        }
+        Ok(end)
+    }
+
+    /// Keeps what a generation has found until its share was spent.
+    fn end_early(&mut self) -> Result<SearchEnd, SearchError> {
+        self.search.close_generation(&self.trials);
+        self.record()?;
+        Ok(if self.is_late_for(Share::Generations) { SearchEnd::Time } else { SearchEnd::Trials })
     }
 
     /// Whether the leader should meet the gate now: halfway, or from a quarter on if it has stalled.
@@ -115,8 +132,7 @@ impl Run<'_> {
 
         let changes =
             stored_changes(self.plan, &last.leader).into_iter().map(|change| change.text).collect();
-        let progress =
-            self.progress(Phase::Searching { generation, text, changes }, self.trials_left());
+        let progress = self.progress(Phase::Searching { generation, text, changes });
         (self.surroundings.show)(SearchProgress { nothing_fails, ..progress });
     }
 }

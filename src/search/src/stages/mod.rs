@@ -11,8 +11,11 @@
 //! | explain | `explain` | all | shares, evidence, curves and advice; makes the result |
 //! | contest, analyze | `contest`, `analysis` | held out | a campaign's presets and analysis |
 //!
+//! `allowance` keeps each within the budget, and `unfinished` reports on a search that ends early.
+//!
 //! **Contract.** A stage reads the plan and the trials, and does not ask where they came from.
 
+mod allowance;
 pub mod analysis;
 pub(crate) mod answer;
 pub(crate) mod attack;
@@ -26,6 +29,7 @@ pub(crate) mod generations;
 pub(crate) mod guard;
 pub(crate) mod second_replicas;
 mod survivors;
+mod unfinished;
 pub(crate) mod verdict;
 
 use std::path::Path;
@@ -38,17 +42,13 @@ use self::guard::Guard;
 use self::second_replicas::SecondReplicas;
 use self::verdict::Confirmation;
 use crate::genes::space::Changes;
+use crate::plan::budget::Share;
 use crate::plan::method::Stage;
 use crate::plan::pace::{Estimate, Pace};
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::Rated;
 use crate::rating::trials::{BASELINE, Trials};
-
-/// With a time limit, the search leaves this many times the expected time of choice and verdict.
-const TIME_RESERVE: f64 = 1.5;
-/// On a scaled model, the generations get at least this share of a time limit. The verdict then
-/// takes fewer cases.
-const SEARCH_TIME_MIN: f64 = 0.2;
+use crate::storage::EvolveError;
 
 /// What a search is doing.
 #[derive(Clone, Debug)]
@@ -66,10 +66,16 @@ pub enum Phase {
     },
     /// It looks for faults under which the best candidate is worse than the baseline.
     Stressing,
+    /// It reviews the best candidate under single faults.
+    Reviewing,
+    /// It looks for milder forms of a candidate that the gate has rejected.
+    Repairing,
     /// It chooses the winner and removes needless changes.
     Choosing,
     /// It compares the winner with the baseline on held-out seeds.
     Confirming,
+    /// It measures what each change gives, and looks for second answers.
+    Explaining,
     /// It analyzes the winner of a campaign; the text says how.
     Analyzing(String),
 }
@@ -83,8 +89,8 @@ pub struct SearchProgress {
     pub done: u64,
     /// About how many there will be in all.
     pub expected: u64,
-    /// About how long the rest takes, if the last trials are larger than those so far.
-    pub time_left: Option<Duration>,
+    /// About how long the rest takes; zero while that is not known.
+    pub time_left: Duration,
     /// Whether the error rate is an objective, but the baseline fails no request. Only the first
     /// generation says so.
     pub nothing_fails: bool,
@@ -101,8 +107,8 @@ pub(crate) struct Surroundings<'a> {
     pub(crate) began: Instant,
     /// The search ends early enough to be done after about this time.
     pub(crate) time: Option<Duration>,
-    /// The measured time of a trial at each size, if later trials are larger than the first ones.
-    pub(crate) pace: Option<Pace>,
+    /// The time of a trial at each size, as far as it was measured before the first.
+    pub(crate) pace: Pace,
 }
 
 impl<'a> Surroundings<'a> {
@@ -114,7 +120,7 @@ impl<'a> Surroundings<'a> {
             record,
             began: Instant::now(),
             time: None,
-            pace: None,
+            pace: Pace::default(),
         }
     }
 }
@@ -137,6 +143,12 @@ pub(crate) struct Run<'a> {
     with_replicas: Option<(Changes, SecondReplicas)>,
     pub(crate) result: Option<SearchResult>,
     surroundings: Surroundings<'a>,
+    /// The share of the budget that is being used.
+    share: Share,
+    /// The trials that the table had read before this search.
+    read_before: u64,
+    /// What the budget has left no room for, in sentences.
+    shortfalls: Vec<String>,
 }
 
 impl<'a> Run<'a> {
@@ -146,6 +158,7 @@ impl<'a> Run<'a> {
         phase: usize,
         surroundings: Surroundings<'a>,
     ) -> Result<Self, SearchError> {
+        let read_before = trials.table.trials_read();
         let search = generations::begin(&mut trials, phase)?;
         Ok(Run {
             plan: trials.plan,
@@ -166,12 +179,22 @@ impl<'a> Run<'a> {
             with_replicas: None,
             result: None,
             surroundings,
+            share: Share::Generations,
+            read_before,
+            shortfalls: Vec::new(),
         })
     }
 
-    /// Runs some stages in their order.
+    /// Runs some stages in their order, within the budget.
     pub(crate) fn perform(&mut self, stages: &[Stage]) -> Result<(), SearchError> {
+        let table = self.trials.table;
+        let is_done = table.within(self.total_allowance(), || self.perform_each(stages))?;
+        is_done.ok_or(EvolveError::BudgetSpent.into())
+    }
+
+    fn perform_each(&mut self, stages: &[Stage]) -> Result<(), SearchError> {
         for stage in stages {
+            self.share = stage.share();
             match stage {
                 Stage::Evolve => self.evolve()?,
                 Stage::Choose => self.choose()?,
@@ -196,47 +219,5 @@ impl<'a> Run<'a> {
     pub(crate) fn recommended(&self) -> &Changes {
         let confirmation = self.confirmation.as_ref().expect("the verdict comes first");
         if confirmation.finding.is_confirmed() { self.winner() } else { BASELINE }
-    }
-
-    /// Takes over the result of a choice.
-    fn set_finalists(&mut self, finalists: Vec<Rated>) {
-        self.front = vec![finalists[0].changes.clone()];
-        self.finalists = finalists;
-    }
-
-    /// About how many trials the stages after the generations take.
-    fn later_trials(&self) -> u64 {
-        self.plan.choice_trials() + self.plan.verdict_trials()
-    }
-
-    /// About how many trials are left in all.
-    fn trials_left(&self) -> u64 {
-        self.plan.expected_trials().saturating_sub(self.trials.count()).max(self.later_trials())
-    }
-
-    /// Whether the time limit leaves no room for `more` trials before choice and verdict.
-    fn is_time_up(&self, more: u64) -> bool {
-        let Surroundings { began, time: Some(time), pace, .. } = self.surroundings else {
-            return false;
-        };
-        let spent = began.elapsed();
-        let trials = more + self.later_trials();
-        if let Some(pace) = pace {
-            let rest = pace.time_of(self.plan, trials).as_secs_f64();
-            return spent >= time.mul_f64(SEARCH_TIME_MIN)
-                && TIME_RESERVE * rest >= time.saturating_sub(spent).as_secs_f64();
-        }
-        // The remaining trials are expected to take as long each as those so far.
-        spent + spent.mul_f64(TIME_RESERVE * trials as f64 / self.trials.count() as f64) >= time
-    }
-
-    fn show(&self, phase: Phase, left: u64) {
-        (self.surroundings.show)(self.progress(phase, left));
-    }
-
-    fn progress(&self, phase: Phase, left: u64) -> SearchProgress {
-        let done = self.trials.count();
-        let time_left = self.surroundings.pace.map(|pace| pace.time_of(self.plan, left));
-        SearchProgress { phase, done, expected: done + left, time_left, nothing_fails: false }
     }
 }

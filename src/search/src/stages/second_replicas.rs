@@ -66,10 +66,17 @@ impl Run<'_> {
         if first_answer.contains_key(&gene) {
             return Ok(());
         }
-        self.show(Phase::Confirming, self.plan.curve_trials());
+
+        self.show(Phase::Explaining);
+        self.optionally("a second answer with more replicas", |run| {
+            run.find_replicas(&first_answer, gene)
+        })
+    }
+
+    fn find_replicas(&mut self, first_answer: &Changes, gene: usize) -> Result<(), SearchError> {
         let mut scoring = self.search.scoring.clone();
         scoring.criteria.second_replicas = self.plan.space.share_of_second_replicas();
-        for candidate in self.worthwhile(&scoring, &first_answer, gene)? {
+        for candidate in self.worthwhile(&scoring, first_answer, gene)? {
             if let Some(offer) = self.confirm_replicas(&scoring, &candidate.changes, gene)? {
                 self.with_replicas = Some((candidate.changes, offer));
                 break;

@@ -137,6 +137,9 @@ pub enum EvolveError {
     /// The user stopped a command that stores nothing.
     #[error("interrupted")]
     Interrupted,
+    /// The budget has ended before the verdict, in a command that has no search to continue.
+    #[error("the budget has ended before the verdict\n  fix: give it more --minutes")]
+    BudgetSpent,
     /// A file cannot be read or written.
     #[error(transparent)]
     File(#[from] FileError),
@@ -146,21 +149,25 @@ pub enum EvolveError {
     /// Threads cannot be started.
     #[error(transparent)]
     Threads(#[from] ThreadError),
-    /// The time limit of a campaign has left no room for its verdict.
-    #[error("the time is up before the verdict: {} keeps all trials; the same command with --resume continues{}", folder.display(), so_far(best.as_deref()))]
+    /// The time limit has left no room for its verdict.
+    #[error("the time is up before the verdict: {} keeps all trials; the same command with --resume continues{}", folder.display(), so_far(best.as_deref(), report.as_deref()))]
     TimeUp {
         /// The folder.
         folder: PathBuf,
         /// The file of the best configuration so far, if there is one.
         best: Option<PathBuf>,
+        /// Its changes, its gain so far, and the checks that it lacks.
+        report: Option<String>,
     },
     /// The user stopped it.
-    #[error("interrupted: {} keeps all trials; the same command with --resume continues{}", folder.display(), so_far(best.as_deref()))]
+    #[error("interrupted: {} keeps all trials; the same command with --resume continues{}", folder.display(), so_far(best.as_deref(), report.as_deref()))]
     Stopped {
         /// The folder.
         folder: PathBuf,
         /// The file of the best configuration so far, if there is one.
         best: Option<PathBuf>,
+        /// Its changes, its gain so far, and the checks that it lacks.
+        report: Option<String>,
     },
 }
 
@@ -169,17 +176,19 @@ pub(crate) fn holds_scenario(folder: &Path, identity: &str) -> bool {
     fs::read(folder.join(SCENARIO_SEARCH)).is_ok_and(|stored| stored == identity.as_bytes())
 }
 
-/// Names the best configuration so far.
 impl From<Stopped> for EvolveError {
     fn from(Stopped: Stopped) -> Self {
         EvolveError::Interrupted
     }
 }
 
-fn so_far(best: Option<&Path>) -> String {
-    best.map_or_else(String::new, |best| {
+/// The report on the best candidate, and the name of its file.
+fn so_far(best: Option<&Path>, report: Option<&str>) -> String {
+    let report = report.map(|report| format!("\n{report}"));
+    let file = best.map(|best| {
         format!("\nthe best so far, on the seeds of the search alone: {}", best.display())
-    })
+    });
+    report.into_iter().chain(file).collect()
 }
 
 /// How to start.

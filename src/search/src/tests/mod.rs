@@ -3,6 +3,7 @@
 mod algorithms;
 mod analysis;
 mod broken;
+mod budget;
 mod changing;
 mod decoding;
 mod gate;

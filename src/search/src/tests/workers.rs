@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use hms_results::Build;
 
-use super::{Bench, CAMPAIGN};
+use super::{Bench, CAMPAIGN, budget};
 use crate::{
     Opening, Request, SearchError, SearchOptions, SearchPlan, Workers, fixture, run_job, tune,
 };
@@ -84,4 +84,55 @@ fn a_search_whose_workers_die_resumes_and_ends_as_on_one_machine() {
         here.trials_run - 20,
         "two jobs have checked that something fails"
     );
+}
+
+/// Workers in this process that change each job or each result.
+#[derive(Debug)]
+struct Tampering {
+    job: fn(&mut serde_json::Value),
+    result: fn(&mut serde_json::Value),
+    jobs: AtomicUsize,
+}
+
+impl Workers for Tampering {
+    fn slots(&self) -> usize {
+        2
+    }
+
+    fn run(&self, job: &str, _: &(dyn Fn() -> bool + Sync)) -> Result<Option<String>, String> {
+        self.jobs.fetch_add(1, Ordering::Relaxed);
+        let mut job = serde_json::from_str(job).unwrap();
+        (self.job)(&mut job);
+        let mut result = serde_json::from_str(&run_job(&job.to_string())?).unwrap();
+        (self.result)(&mut result);
+        Ok(Some(result.to_string()))
+    }
+}
+
+/// The search of an import on these workers, and the jobs that it has sent.
+fn search_on(
+    job: fn(&mut serde_json::Value),
+    result: fn(&mut serde_json::Value),
+) -> (Result<serde_json::Value, SearchError>, usize) {
+    let workers = Tampering { job, result, jobs: AtomicUsize::new(0) };
+    let folder = tempfile::tempdir().unwrap();
+    let (out, build) = (folder.path().join("out"), Build::default());
+    let options = SearchOptions { workers: Some(&workers), ..budget::options(&out, &build) };
+    let found = tune(&budget::plan(), &options).map(|found| found.to_json());
+    (found, workers.jobs.into_inner())
+}
+
+#[test]
+fn reuse_spares_the_workers_many_jobs_and_changes_no_figure() {
+    let (with, fewer) = search_on(|_| {}, |_| {});
+    let (without, all) = search_on(|_| {}, |result| result["footprint"] = serde_json::Value::Null);
+    assert_eq!(with.unwrap(), without.unwrap());
+    assert!(10 * fewer < 9 * all, "{fewer} of {all} jobs");
+}
+
+#[test]
+fn a_worker_of_another_build_refuses_each_job() {
+    let (found, _) = search_on(|job| job["program"] = "another".into(), |_| {});
+    let refusal = found.unwrap_err().to_string();
+    assert!(refusal.contains("the worker has another build of hms"), "{refusal}");
 }

@@ -91,13 +91,15 @@ pub struct Examination<'g, 'a> {
     first_cases: Vec<(usize, usize)>,
     /// Those of the whole system and of the changed services.
     near: Vec<usize>,
+    /// Says which services get faults, if the change touches others too.
+    pub note_on_sample: Option<String>,
 }
 
 impl<'g, 'a> Examination<'g, 'a> {
     /// Chooses the sites, and the length of their runs.
     pub fn new(grid: &'g mut Grid<'a>, sides: [Side; 2], touches: &[Touch]) -> Self {
-        let Choice { first_cases, near } = sites::choose(grid, sides, touches);
-        Examination { grid, sides, accepted: None, first_cases, near }
+        let Choice { first_cases, near, note_on_sample } = sites::choose(grid, sides, touches);
+        Examination { grid, sides, accepted: None, first_cases, near, note_on_sample }
     }
 
     /// The sites that are tried.
@@ -180,13 +182,13 @@ impl<'g, 'a> Examination<'g, 'a> {
         Ok(all)
     }
 
-    /// The collapses and duplicate writes that are harm, at any site that has run at full size. A
+    /// The collapses and duplicate writes that are harm, at any site that is not only screened. A
     /// single one can be below the threshold for *worse*, and only few suspicions are tested.
     fn harm_below_threshold(&self) -> Vec<(Suspicion, Test)> {
         let mut found = Vec::new();
-        for site in
-            self.sites().into_iter().filter(|site| self.grid.sites[*site].size == Size::Whole)
-        {
+        let is_judged =
+            |site: &usize| [Size::Whole, self.grid.judging].contains(&self.grid.sites[*site].size);
+        for site in self.sites().into_iter().filter(is_judged) {
             for figure in [Figure::Collapse, Figure::DuplicateWrites] {
                 let (suspicion, _) = self.weigh(self.sides, site, figure);
                 let rise = self.rise(self.sides, suspicion);

@@ -189,6 +189,8 @@ pub struct Grid<'a> {
     next_added_seed: u64,
     /// The size at which a site begins.
     pub(super) screening: Size,
+    /// The size at which it is judged.
+    pub(super) judging: Size,
     sides: Vec<Inputs>,
     /// The model with each list of values set. Sides that change only the stack share these.
     models: BTreeMap<Sets, Inputs>,
@@ -314,12 +316,23 @@ impl<'a> Grid<'a> {
             next_seed: first_seed,
             next_added_seed: first_seed,
             screening,
+            judging: Size::Whole,
             model,
             sides: Vec::new(),
             models: BTreeMap::from([(sets, with_episodes)]),
             inputs: BTreeMap::new(),
             readings: BTreeMap::new(),
         })
+    }
+
+    /// Judges sites at a smaller size than the whole, if they are screened at a still smaller one.
+    #[must_use]
+    pub fn judged_at(mut self, size: Size) -> Self {
+        if (2..self.screening.divisor()).contains(&size.divisor()) {
+            self.judging = size;
+            self.sites[0].size = size;
+        }
+        self
     }
 
     /// Adds a version of the whole model.
@@ -567,14 +580,15 @@ impl<'a> Grid<'a> {
 
     /// Whether sites are screened with fewer requests.
     pub(super) fn is_large(&self) -> bool {
-        self.sites.iter().any(|site| site.size != Size::Whole)
+        self.screening != Size::Whole
     }
 
-    /// Ends the screening of a site: it begins again, with new cases and all requests.
+    /// Ends the screening of a site: it begins again, with new cases, all services, and all
+    /// requests unless it is [judged](Grid::judged_at) with fewer.
     pub fn use_full_size(&mut self, position: usize) {
         let site = &mut self.sites[position];
-        if site.size != Size::Whole {
-            site.size = Size::Whole;
+        if site.size != Size::Whole && site.size != self.judging {
+            site.size = self.judging;
             site.seeds.clear();
             self.readings.retain(|(_, site), _| *site != position);
         }

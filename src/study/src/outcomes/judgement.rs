@@ -102,7 +102,7 @@ pub enum Occasion {
     Idle,
     /// A rare fault that takes out all replicas of a service, which gets a new health check.
     Outage,
-    /// A rare fault of a random host or zone, where the number of replicas changes.
+    /// A rare fault of a random host or zone, where a change only adds replicas.
     Spread,
 }
 

@@ -7,11 +7,12 @@
 //! |---|---|
 //! | `table`, `size`, `remote`, `idle` | runs each trial once: at some size, here or on workers |
 //! | `reading` | what is kept of a trial |
+//! | `reuse` | finds the trial that another would repeat |
 //! | `judgement` | *worse*, *harm* and *collapse*, for each entry of the system |
 //! | `difference` | the paired test, and the interval that belongs to it |
 //! | `cases` | some cases of one kind, on which two rows are compared until the answer is clear |
 //! | `seeds`, `grid` | the cases of episodes: a fair sample of all, or those of each fault and service |
-//! | `reactions`, `sites` | how long the changed mechanisms take to act, and the faults that a change meets |
+//! | `reactions`, `sample`, `sites` | how long the changed mechanisms take to act, and where a change meets which faults |
 //! | `reach`, `examination` | the part of a system that a change reaches, and the search for what it makes worse |
 //!
 //! **Contract.** No other module knows a threshold for worse or harm, or a test of significance.
@@ -27,6 +28,8 @@ mod reach;
 mod reactions;
 mod reading;
 mod remote;
+mod reuse;
+mod sample;
 pub mod seeds;
 mod sites;
 mod size;
@@ -40,5 +43,7 @@ pub use reach::{Reach, Touch};
 pub use reactions::Reactions;
 pub use reading::{FALLBACK_PRICE, Reading};
 pub use remote::{Workers, run_job};
+pub use sample::SERVICES_SAMPLED;
+pub use sites::is_reviewed;
 pub use size::Size;
-pub use table::{Stopped, Table};
+pub use table::{Allowance, Stopped, Table};

@@ -48,6 +48,14 @@ impl Touch {
         }
     }
 
+    /// Its scope, narrowed to a service that it concerns.
+    pub(super) fn at(&self, service: &str) -> Scope {
+        match self.scope {
+            Scope::Service(_) => self.scope.clone(),
+            Scope::Calls { .. } => self.calls_to(service),
+        }
+    }
+
     /// Whether it decides when replicas are restarted, which shows without any request.
     pub fn can_restart(&self) -> bool {
         let starts = ["probes.liveness", "probes.startup", "supervisor.", "memory."];

@@ -1,6 +1,7 @@
 //! What the table keeps of a trial: its objectives, what it did to the users of each entry, and
 //! where and why calls failed.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use hms_inputs::Inputs;
@@ -12,6 +13,7 @@ use hms_trial::scaled::Scale;
 use hms_trial::{Entry, ObjectiveKind, Outcome, Restoration, SeriesRow};
 
 use super::judgement::Impact;
+use super::reuse::Footprint;
 use super::size::Size;
 use crate::trials::{self, Measured, Step};
 
@@ -25,6 +27,14 @@ const PER_SERVICE: usize = 2 * Symptom::COUNT + 1;
 const POINTS: usize = 64;
 
 type Values = Vec<Option<f64>>;
+
+/// What a simulation gives.
+pub(super) struct Simulated {
+    /// The values of its reading as the cache stores them: several lists, each after its length.
+    pub(super) measured: Measured,
+    /// `None` if no other trial may have the same reading.
+    pub(super) footprint: Option<Footprint>,
+}
 
 /// The figures of one trial.
 #[derive(Clone, Debug)]
@@ -46,20 +56,21 @@ pub struct Reading {
 impl Reading {
     /// Its key in the cache.
     pub(super) fn id(inputs: &Inputs, size: Size) -> String {
-        let text = format!("reading 4 of {} at {size:?}", inputs.run_id());
+        let text = format!("reading 5 of {} at {size:?}", inputs.run_id());
         blake3::hash(text.as_bytes()).to_hex()[..32].into()
     }
 
-    /// Runs a trial, and returns its values as the cache stores them: several lists, each after its
-    /// length. `None` if `watch` stopped it.
+    /// Runs a trial; `None` if `watch` stopped it.
     pub(super) fn measure(
         inputs: &Inputs,
         size: Size,
         watch: &(dyn Fn(Step) -> bool + Sync),
-    ) -> Option<Measured> {
+    ) -> Option<Simulated> {
         let (trial, scale) = size.trial(inputs);
         let scenario = &trial.scenario;
-        trials::run_and_read(&trial, watch, |outcome| {
+        let mut footprint = None;
+        let measured = trials::run_and_read(&trial, watch, |outcome| {
+            footprint = Footprint::of(&trial, outcome);
             let entries = scale.entries(scenario, outcome).into_iter().flat_map(Entry::to_values);
             let services = of_services(scenario, outcome, &scale).into_iter().flatten();
             let faults = outcome.restorations(&scenario.run).flat_map(|fault| fault.to_values());
@@ -73,7 +84,8 @@ impl Reading {
                 faults.collect(),
             ];
             lists.iter().flat_map(|list| [&[Some(list.len() as f64)], &list[..]].concat()).collect()
-        })
+        })?;
+        Some(Simulated { measured, footprint })
     }
 
     /// Reads the values of [`Reading::measure`].
@@ -181,13 +193,21 @@ fn curve(scenario: &Scenario, outcome: &Outcome) -> Vec<[f64; 2]> {
 fn of_services(scenario: &Scenario, outcome: &Outcome, scale: &Scale) -> Vec<[f64; PER_SERVICE]> {
     let reasons = &outcome.recorder.reasons;
     let mut services = vec![[0.0; PER_SERVICE]; scenario.services.len()];
+
+    // Whole numbers give the same sums however the failures are split among other reasons.
+    let mut counts: BTreeMap<(usize, usize, bool), u64> = BTreeMap::new();
     for (failed, count) in reasons.failed_requests() {
-        let weight = if failed.degraded { FALLBACK_PRICE } else { 1.0 };
         let budget = failed.blame.stopped.filter(|stopped| *stopped == Reason::RetryBudget);
         for symptom in [failed.blame.reason].into_iter().chain(budget).filter_map(Symptom::of) {
-            services[failed.blame.service.index()][symptom as usize] += weight * count as f64;
+            let key = (failed.blame.service.index(), symptom as usize, failed.degraded);
+            *counts.entry(key).or_default() += count;
         }
     }
+    for ((service, symptom, is_degraded), count) in counts {
+        let weight = if is_degraded { FALLBACK_PRICE } else { 1.0 };
+        services[service][symptom] += weight * count as f64;
+    }
+
     for (index, values) in services.iter_mut().enumerate() {
         let Some(tally) = reasons.of(ServiceId::from_index(index)) else { continue };
         for reason in Reason::ALL {

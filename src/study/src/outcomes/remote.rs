@@ -8,9 +8,11 @@ use hms_machine::Seed;
 use hms_trial::Detail;
 use serde::{Deserialize, Serialize};
 
-use super::reading::Reading;
+use super::reading::{Reading, Simulated};
+use super::reuse::Footprint;
 use super::size::Size;
-use crate::trials::Measured;
+use crate::cache::ProgramId;
+use crate::sources;
 
 /// Machines that run trials.
 pub trait Workers: Debug + Send + Sync {
@@ -35,16 +37,31 @@ struct Job {
     size: Size,
     /// The key under which the search stores the result.
     id: String,
+    /// The search's [`ProgramId`]. Each job has it, since a worker can join at any time.
+    #[serde(default)]
+    program: String,
 }
 
-type Bits = Result<Vec<Option<u64>>, String>;
+#[derive(Serialize, Deserialize)]
+struct Done {
+    bits: Result<Vec<Option<u64>>, String>,
+    footprint: Option<Footprint>,
+}
+
+fn this_program() -> String {
+    ProgramId::of(env!("CARGO_PKG_VERSION"), sources::OF_TRIAL).to_string()
+}
 
 /// Runs a job that was given to [`Workers::run`].
 ///
 /// # Errors
-/// If this program reads the job differently from the one that wrote it.
+/// If this is another build than the one that wrote the job.
 pub fn run_job(job: &str) -> Result<String, String> {
     let job: Job = serde_json::from_str(job).map_err(|error| error.to_string())?;
+    if job.program != this_program() {
+        return Err("the worker has another build of hms: install the same wheel there".into());
+    }
+
     let files = job.files.into_iter().map(|(name, content)| SideFile { name, content }).collect();
     let texts = Texts { scenario: job.scenario, files, stack: job.stack };
     let inputs = Inputs::from_texts(texts, Seed(job.seed), Detail::Changes)
@@ -52,10 +69,12 @@ pub fn run_job(job: &str) -> Result<String, String> {
     if Reading::id(&inputs, job.size) != job.id {
         return Err("the worker reads the inputs differently: install the same version".into());
     }
-    let measured = Reading::measure(&inputs, job.size, &|_| true).expect("nothing stops the trial");
-    let bits: Bits =
+
+    let Simulated { measured, footprint } =
+        Reading::measure(&inputs, job.size, &|_| true).expect("nothing stops the trial");
+    let bits =
         measured.map(|values| values.into_iter().map(|value| value.map(f64::to_bits)).collect());
-    serde_json::to_string(&bits).map_err(|error| error.to_string())
+    serde_json::to_string(&Done { bits, footprint }).map_err(|error| error.to_string())
 }
 
 /// [`Reading::measure`] on a worker.
@@ -64,7 +83,7 @@ pub(super) fn measure(
     inputs: &Inputs,
     size: Size,
     go_on: &(dyn Fn() -> bool + Sync),
-) -> Result<Option<Measured>, String> {
+) -> Result<Option<Simulated>, String> {
     let job = Job {
         scenario: inputs.scenario_text().to_owned(),
         files: inputs
@@ -76,9 +95,14 @@ pub(super) fn measure(
         seed: inputs.seed().0,
         size,
         id: Reading::id(inputs, size),
+        program: this_program(),
     };
     let job = serde_json::to_string(&job).expect("texts and numbers are JSON");
     let Some(result) = workers.run(&job, go_on)? else { return Ok(None) };
-    let bits: Bits = serde_json::from_str(&result).map_err(|error| error.to_string())?;
-    Ok(Some(bits.map(|values| values.into_iter().map(|bits| bits.map(f64::from_bits)).collect())))
+
+    let Done { bits, footprint } =
+        serde_json::from_str(&result).map_err(|error| error.to_string())?;
+    let measured =
+        bits.map(|values| values.into_iter().map(|bits| bits.map(f64::from_bits)).collect());
+    Ok(Some(Simulated { measured, footprint }))
 }

@@ -1,17 +1,23 @@
 //! Chooses the faults that a change meets: each cell of the grid that it can reach, however rare.
 
-use hms_machine::Duration;
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
 use hms_machine::sort::SharedSort;
+use hms_machine::{Duration, ServiceId};
 use hms_scenario::model::grid::{Failure, Length, Part};
 use hms_scenario::model::{EpisodeKind, Episodes};
 use hms_settings::{CounterCase, Key, Value};
 use hms_stack::overrides::Scope;
+use hms_trial::cone::Cone;
 use hms_trial::settings::effective;
 
 use super::grid::{Fault, Grid, Side, Site, ranked};
 use super::judgement::Occasion;
 use super::reach::Touch;
 use super::reactions::Reactions;
+use super::sample::{self, SERVICES_SAMPLED};
 use super::size::Size;
 
 // The numbers of cases and sites are chosen by hand. More of them find rarer harm and take longer.
@@ -24,9 +30,13 @@ const CASES_FAR: usize = 2;
 /// With more changed services than this, they get no more cases than others, and the closer looks
 /// decide.
 const SERVICES_FEW: usize = 3;
-/// Faults are tried at the callers and callees of changed services, and at so many others, the
-/// nearest and busiest first. So the number of trials does not grow with the system.
+/// Faults are tried at so many callers and callees of changed services, and at so many services
+/// besides, the nearest and busiest first. So the number of trials does not grow with the system.
+const NEIGHBOURS_MAX: usize = 10;
 const OTHER_SERVICES_MAX: usize = 10;
+/// A fault is screened on its cone if that has at most this share of the services. A larger one
+/// saves too little to be worth what it leaves out.
+const CONE_SHARE_MAX: f64 = 0.7;
 /// Only the longer stalls punish a timeout or a limit, so two cases would often miss that. So many
 /// services get as many stalls as the whole system gets cases.
 const STALLING_MAX: usize = 4;
@@ -38,6 +48,7 @@ const CASES_BROKEN_ROUTE: usize = 4;
 /// Near the capacity, chance decides much of a case's error rate.
 const CASES_OVERLOAD: usize = 6;
 pub(super) const OVERLOAD: Fault = Fault::Episode(EpisodeKind::Overload);
+const DRAIN: Fault = Fault::Episode(EpisodeKind::Drain);
 /// An overload is tried if one of so many cases allows it. An import draws few workers in a third.
 const OVERLOAD_SEEDS_TRIED: u64 = 50;
 /// The length of a rare fault whose run is made longer: about the mean of a usual episode.
@@ -53,6 +64,8 @@ pub(super) struct Choice {
     pub(super) first_cases: Vec<(usize, usize)>,
     /// The likely faults of the whole system and of the changed services.
     pub(super) near: Vec<usize>,
+    /// Says which services have got faults, if the change touches others too.
+    pub(super) note_on_sample: Option<String>,
 }
 
 /// Chooses the sites and the length of their runs, and adds those that the grid lacks.
@@ -67,6 +80,7 @@ pub(super) fn choose(grid: &mut Grid<'_>, sides: [Side; 2], touches: &[Touch]) -
     }
     chooser.add_idle_workloads();
     chooser.add_lengths(&reactions);
+    chooser.screen_on_cones();
 
     let Chooser { grid, mut choice, .. } = chooser;
     let services = &grid.model.scenario().services;
@@ -82,7 +96,7 @@ struct Chooser<'g, 'a> {
     grid: &'g mut Grid<'a>,
     sides: [Side; 2],
     touches: &'g [Touch],
-    /// The changed services, the busiest first.
+    /// The changed services that get faults, the busiest first.
     changed: Vec<String>,
     /// The other services that get faults, the nearest first.
     others: Vec<String>,
@@ -100,8 +114,19 @@ impl<'g, 'a> Chooser<'g, 'a> {
 
         others.shared_sort_by_key(|name| grid.reach.distance(name));
         let neighbours = others.partition_point(|name| grid.reach.distance(name) == 1);
-        others.truncate(neighbours + OTHER_SERVICES_MAX);
-        Chooser { grid, sides, touches, changed, others, choice: Choice::default() }
+        others.truncate(neighbours.min(NEIGHBOURS_MAX) + OTHER_SERVICES_MAX);
+
+        let touched = changed.len();
+        let changed = sample::of_changed(changed, grid.version(sides[1]), touches);
+        let note_on_sample = (changed.len() < touched).then(|| {
+            format!(
+                "The changes touch {touched} services. Single faults were tried at {} of them: {}.",
+                changed.len(),
+                changed.join(", ")
+            )
+        });
+        let choice = Choice { note_on_sample, ..Choice::default() };
+        Chooser { grid, sides, touches, changed, others, choice }
     }
 
     /// The model's own episodes.
@@ -122,12 +147,14 @@ impl<'g, 'a> Chooser<'g, 'a> {
             let is_touched = touches_at(self.touches, site).next().is_some();
             site.is_long = is_long(self.touches, site);
             let cases = match &site.service {
-                None if is_large && site.size == Size::Whole => CASES_FAR,
+                None if is_large && site.fault == Fault::None => CASES_FAR,
                 None => CASES_WHOLE,
                 Some(name) if site.fault == SERVICE_STALL && stalling.contains(&name) => {
                     CASES_WHOLE
                 }
-                Some(name) if !is_touched && !self.others.contains(name) => continue,
+                Some(name) if !self.changed.contains(name) && !self.others.contains(name) => {
+                    continue;
+                }
                 Some(_) if !is_touched || self.changed.len() > SERVICES_FEW => CASES_FAR,
                 Some(_) if site.is_long => CASES_NEAR / 2,
                 Some(_) => CASES_NEAR,
@@ -182,8 +209,7 @@ impl<'g, 'a> Chooser<'g, 'a> {
         if is_own && kind.part() == Some(Part::Service) && self.gets_a_check(&site) {
             site.occasion = Occasion::Outage;
         }
-        let changes_replicas = self.touches.iter().any(|touch| touch.key == Key::Replicas.name());
-        if kind.part() == Some(Part::Host) && changes_replicas {
+        if kind.part() == Some(Part::Host) && self.only_adds_replicas() {
             site.occasion = Occasion::Spread;
         }
 
@@ -192,6 +218,13 @@ impl<'g, 'a> Chooser<'g, 'a> {
         site.is_long = restarts || is_long(self.touches, &site);
         site.length = site.is_long.then_some(RARE_LENGTH);
         self.add(site);
+    }
+
+    /// Whether the change gives some service more replicas, and none fewer.
+    fn only_adds_replicas(&self) -> bool {
+        let [before, after] = self.sides.map(|side| &self.grid.version(side).scenario().services);
+        let mut counts = before.iter().zip(after).map(|(old, new)| new.replicas.cmp(&old.replicas));
+        counts.clone().any(Ordering::is_gt) && !counts.any(Ordering::is_lt)
     }
 
     /// Whether the change switches a health check of the site's service on.
@@ -210,20 +243,23 @@ impl<'g, 'a> Chooser<'g, 'a> {
 
     /// No error rate shows what a change does to a worker or an operator, but its restarts do.
     fn add_idle_workloads(&mut self) {
-        let scenario = self.grid.model.scenario().clone();
+        let scenario = self.grid.model.scenario();
+        let mut workloads = Vec::new();
         for (service, rates) in scenario.services.iter().zip(scenario.request_rates()) {
             let can_restart = |touch: &Touch| touch.concerns(&service.name) && touch.can_restart();
             let is_idle = !service.external && rates.iter().all(|rate| *rate == 0.0);
-            if !is_idle || !self.touches.iter().any(can_restart) {
-                continue;
+            if is_idle && self.touches.iter().any(can_restart) {
+                workloads.push(service.name.clone());
             }
+        }
+
+        for name in sample::of_changed(workloads, self.grid.version(self.sides[1]), self.touches) {
             for kind in IDLE_KINDS {
                 if !self.grid.episodes().is_possible(kind) {
                     continue;
                 }
                 // A screened run ends once its requests have settled, which is before any restart.
-                let name = Some(service.name.clone());
-                let mut site = Site::new(Fault::Episode(kind), name, Size::Whole);
+                let mut site = Site::new(Fault::Episode(kind), Some(name.clone()), Size::Whole);
                 site.occasion = Occasion::Idle;
                 site.is_long = is_long(self.touches, &site);
                 self.add(site);
@@ -259,6 +295,37 @@ impl<'g, 'a> Chooser<'g, 'a> {
         }
     }
 
+    /// In a system of many services, lets each fault of a service be screened on its cone.
+    fn screen_on_cones(&mut self) {
+        let scenario = Arc::clone(self.grid.model.scenario());
+        let position = |name: &String| {
+            let position = scenario.services.iter().position(|service| service.name == *name);
+            ServiceId::from_index(position.expect("sites are at services of the model"))
+        };
+        let Some(busiest) =
+            self.changed.first().filter(|_| scenario.services.len() > SERVICES_SAMPLED)
+        else {
+            return;
+        };
+
+        let divisor = self.grid.screening.divisor();
+        let mut sizes = BTreeMap::new();
+        for (site, _) in &self.choice.first_cases {
+            let site = &mut self.grid.sites[*site];
+            // A drain strikes all services of a host, and the cone of an idle workload has no user.
+            let is_local = site.occasion != Occasion::Idle && site.fault != DRAIN;
+            let Some(name) = site.service.as_ref().filter(|_| is_local) else { continue };
+
+            let size = sizes.entry(name.clone()).or_insert_with(|| {
+                let fault = position(name);
+                let changed = if self.changed.contains(name) { fault } else { position(busiest) };
+                let is_small = Cone::new(&scenario, fault, changed).share() <= CONE_SHARE_MAX;
+                is_small.then_some(Size::Cone { divisor, fault: fault.0, changed: changed.0 })
+            });
+            site.size = size.unwrap_or(site.size);
+        }
+    }
+
     fn add(&mut self, site: Site) {
         let cases = match (site.fault, site.length) {
             (Fault::Episode(EpisodeKind::BrokenRoute), None) => CASES_BROKEN_ROUTE,
@@ -272,13 +339,16 @@ impl<'g, 'a> Chooser<'g, 'a> {
     /// changed service, a fault further down looks like one of these.
     fn is_felt(&self, service: &str, kind: EpisodeKind) -> bool {
         let services = &self.grid.model.scenario().services;
-        let changed = services.iter().filter(|caller| self.grid.reach.distance(&caller.name) == 0);
+        let changed = services.iter().filter(|caller| self.changed.contains(&caller.name));
         let mut needed = changed.flat_map(|caller| {
             let checked = caller.needs.iter().chain(&caller.readiness_needs).copied();
             caller.calls().map(|call| call.service).chain(checked)
         });
-        self.grid.reach.distance(service) == 0
-            || (kind.part() == Some(Part::Service)
+
+        let is_tried = |names: &[String]| names.iter().any(|name| name == service);
+        is_tried(&self.changed)
+            || (is_tried(&self.others)
+                && kind.part() == Some(Part::Service)
                 && needed.any(|callee| services[callee.index()].name == service))
     }
 
@@ -286,6 +356,11 @@ impl<'g, 'a> Chooser<'g, 'a> {
         let services = &self.grid.model.scenario().services;
         services.iter().any(|service| service.external && service.name == name)
     }
+}
+
+/// Whether the review of a change tries a kind of fault in a model with these episodes.
+pub fn is_reviewed(kind: EpisodeKind, episodes: &Episodes) -> bool {
+    episodes.rate(kind) > 0.0 || (kind.is_rare() && is_implied(kind, episodes))
 }
 
 /// Whether a rare kind belongs to a model that does not list it: the same failure can happen

@@ -4,7 +4,9 @@ use std::time::{Duration, Instant};
 
 use hms_inputs::Inputs;
 use hms_inputs::cost::estimate;
+use hms_machine::ServiceId;
 use hms_trial::Trial;
+use hms_trial::cone::Cone;
 use hms_trial::scaled::{Scale, greatest_divisor};
 use serde::{Deserialize, Serialize};
 
@@ -23,6 +25,15 @@ pub enum Size {
     Whole,
     /// One in so many requests, until the run has settled.
     OneIn(u32),
+    /// The same with only the services that a fault can reach.
+    Cone {
+        /// By how much the request rate is divided.
+        divisor: u32,
+        /// The position of the service that has the fault.
+        fault: u32,
+        /// That of a service whose settings differ.
+        changed: u32,
+    },
 }
 
 impl Size {
@@ -43,14 +54,18 @@ impl Size {
     pub fn divisor(self) -> u32 {
         match self {
             Size::Whole => 1,
-            Size::OneIn(divisor) => divisor,
+            Size::OneIn(divisor) | Size::Cone { divisor, .. } => divisor,
         }
     }
 
     /// What is run, and its scale.
     pub(super) fn trial(self, inputs: &Inputs) -> (Trial, Scale) {
         let scale = Scale::new(inputs.stated_scenario(), self.divisor());
-        (Trial { ends_when_settled: self != Size::Whole, ..scale.apply(inputs.trial()) }, scale)
+        let mut trial = scale.apply(inputs.trial());
+        if let Size::Cone { fault, changed, .. } = self {
+            trial = Cone::new(&trial.scenario, ServiceId(fault), ServiceId(changed)).apply(trial);
+        }
+        (Trial { ends_when_settled: self != Size::Whole, ..trial }, scale)
     }
 
     /// About how many seconds of this machine a run to its end takes, from its first moments.

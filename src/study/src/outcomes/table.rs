@@ -1,7 +1,9 @@
 //! Runs trials in parallel, here or on workers, and none of them twice.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Instant;
 
 use cpu_time::ThreadTime;
 use hms_inputs::Inputs;
@@ -10,38 +12,57 @@ use hms_machine::Seed;
 use thiserror::Error;
 
 use super::idle::{Closer, Cores};
-use super::reading::Reading;
+use super::reading::{Reading, Simulated};
 use super::remote::{self, Workers};
+use super::reuse::Sources;
 use super::size::Size;
 use crate::cache::Cache;
 use crate::runner::{Runner, ThreadError};
 use crate::trials::{Measured, Step};
 
-/// The user wants to stop.
+/// Called at every step of a trial, from any thread; it returns false to stop.
+type Watch<'a> = &'a (dyn Fn(Step) -> bool + Sync);
+
+/// The user wants to stop, or the [`Allowance`] is spent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("interrupted")]
 pub struct Stopped;
+
+/// How far a table may go. Trials that were read before are always allowed.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Allowance {
+    /// The most that [`Table::trials_read`] may reach.
+    pub trials: Option<u64>,
+    /// No trial is simulated after this.
+    pub until: Option<Instant>,
+}
 
 /// The outcomes of all trials so far, and the means to run more.
 pub struct Table<'a> {
     cache: &'a Cache,
     runner: Runner,
-    /// Called at every step; it returns false to stop.
-    watch: &'a (dyn Fn(Step) -> bool + Sync),
+    watch: Watch<'a>,
     /// Where trials run; `None`: on this machine.
     workers: Option<&'a dyn Workers>,
     /// Why the workers have stopped the trials.
     workers_error: OnceLock<String>,
     cores: Cores,
+    sources: Sources,
+    reused: AtomicU64,
+    allowance: Mutex<Allowance>,
+    /// Whether the allowance has stopped a trial.
+    is_spent: AtomicBool,
     /// Ids of the spare trials that nobody has read yet. They count as progress then.
     unread: Mutex<BTreeSet<String>>,
     /// Ids of all trials that were read.
     read: Mutex<BTreeSet<String>>,
+    /// For each divisor, the wall-clock seconds of its batches and their new trials.
+    times: Mutex<BTreeMap<u32, (f64, u64)>>,
     /// The CPU seconds of the trials that could run at the same time, batch by batch.
     batches: Mutex<Vec<(Size, Vec<f64>)>>,
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -64,8 +85,13 @@ impl<'a> Table<'a> {
             watch,
             workers: None,
             workers_error: OnceLock::new(),
+            sources: Sources::default(),
+            reused: AtomicU64::new(0),
+            allowance: Mutex::default(),
+            is_spent: AtomicBool::new(false),
             unread: Mutex::default(),
             read: Mutex::default(),
+            times: Mutex::default(),
             batches: Mutex::default(),
         })
     }
@@ -84,6 +110,43 @@ impl<'a> Table<'a> {
     /// The trials that were read so far, whether they ran or the cache had them. None counts twice.
     pub fn trials_read(&self) -> u64 {
         lock(&self.read).len() as u64
+    }
+
+    /// Those of them that have got the reading of another trial. That number depends on threads.
+    pub fn trials_reused(&self) -> u64 {
+        self.reused.load(Ordering::Relaxed)
+    }
+
+    /// Does some work within an allowance, and within any that holds already. `None` if it has
+    /// failed because that was spent.
+    ///
+    /// # Errors
+    /// Any other error of the work.
+    pub fn within<T, E>(
+        &self,
+        allowance: Allowance,
+        work: impl FnOnce() -> Result<T, E>,
+    ) -> Result<Option<T>, E> {
+        let outer = *lock(&self.allowance);
+        *lock(&self.allowance) = Allowance {
+            trials: outer.trials.into_iter().chain(allowance.trials).min(),
+            until: outer.until.into_iter().chain(allowance.until).min(),
+        };
+        let result = work();
+        *lock(&self.allowance) = outer;
+
+        let is_spent = self.is_spent.swap(false, Ordering::Relaxed);
+        match result {
+            Err(_) if is_spent => Ok(None),
+            result => result.map(Some),
+        }
+    }
+
+    /// The wall-clock seconds by which a new trial with this divisor has delayed its batch so far,
+    /// on average, and the number of those trials.
+    pub fn pace(&self, divisor: u32) -> Option<(f64, u64)> {
+        let (seconds, trials) = *lock(&self.times).get(&divisor)?;
+        (trials > 0).then(|| (seconds / trials as f64, trials))
     }
 
     /// Its threads.
@@ -109,14 +172,48 @@ impl<'a> Table<'a> {
         &self,
         runs: &[(&Inputs, Size)],
     ) -> Result<Vec<Result<Reading, String>>, Stopped> {
-        let timed = |&(inputs, size): &(&Inputs, Size)| {
-            let began = ThreadTime::now();
-            Ok((self.read_one(inputs, size)?, began.elapsed().as_secs_f64()))
-        };
+        let with_id = |&(inputs, size)| (inputs, size, Reading::id(inputs, size));
+        let runs: Vec<_> = runs.iter().map(with_id).collect();
+        let Allowance { trials, until } = *lock(&self.allowance);
 
-        let (readings, seconds) = self.runner.try_map(runs, timed)?.into_iter().unzip();
-        lock(&self.batches).extend(runs.first().map(|(_, size)| (*size, seconds)));
+        // A batch runs wholly or not at all, so that threads do not decide where a search stops.
+        if trials.is_some_and(|most| self.count_with(runs.iter().map(|(.., id)| id)) > most) {
+            self.is_spent.store(true, Ordering::Relaxed);
+            return Err(Stopped);
+        }
+
+        let watch = |step| {
+            let is_late = until.is_some_and(|until| Instant::now() >= until);
+            let is_wanted = (self.watch)(step);
+            if is_wanted && is_late {
+                self.is_spent.store(true, Ordering::Relaxed);
+            }
+            is_wanted && !is_late
+        };
+        let timed = |(inputs, size, id): &(&Inputs, Size, String)| {
+            let began = ThreadTime::now();
+            Ok((self.read_one(inputs, *size, id, &watch)?, began.elapsed().as_secs_f64()))
+        };
+        let began = Instant::now();
+        let (computed_before, _) = self.cache.computed_and_known();
+        let (readings, seconds) = self.runner.try_map(&runs, timed)?.into_iter().unzip();
+
+        if let Some((_, size, _)) = runs.last() {
+            let (computed, _) = self.cache.computed_and_known();
+            let mut times = lock(&self.times);
+            let (total, trials) = times.entry(size.divisor()).or_default();
+            *total += began.elapsed().as_secs_f64();
+            *trials += computed - computed_before;
+            lock(&self.batches).push((*size, seconds));
+        }
         Ok(readings)
+    }
+
+    /// What [`Table::trials_read`] would be after these trials.
+    fn count_with<'i>(&self, ids: impl Iterator<Item = &'i String>) -> u64 {
+        let read = lock(&self.read);
+        let new: BTreeSet<&String> = ids.filter(|id| !read.contains(*id)).collect();
+        (read.len() + new.len()) as u64
     }
 
     /// The readings of several rows on the same seeds; the outer list is that of the rows.
@@ -149,31 +246,70 @@ impl<'a> Table<'a> {
         Ok(self.rows(rows, seeds, Size::Whole)?.into_iter().map(of_row).collect())
     }
 
-    /// The reading of one trial: from the cache, or else simulated here or on a worker.
-    fn read_one(&self, inputs: &Inputs, size: Size) -> Result<Result<Reading, String>, Stopped> {
-        let measure = || match self.workers {
-            Some(workers) => self.measure_on(workers, inputs, size),
+    /// The reading of one trial: from the cache, from a trial that it would repeat, or else
+    /// simulated here or on a worker.
+    fn read_one(
+        &self,
+        inputs: &Inputs,
+        size: Size,
+        id: &str,
+        watch: Watch<'_>,
+    ) -> Result<Result<Reading, String>, Stopped> {
+        let simulate = || match self.workers {
+            Some(workers) => self.measure_on(workers, inputs, size, watch),
             None => {
                 // Only after the lookup: a spare trial that this thread waits for needs the core.
                 let _core = self.cores.take();
-                Reading::measure(inputs, size, self.watch)
+                Reading::measure(inputs, size, watch)
             }
         };
-        let id = Reading::id(inputs, size);
-        let measured = self.cache.get(&id, measure).ok_or(Stopped)?;
+        let measured = self.find_or_simulate(inputs, size, id, watch, simulate).ok_or(Stopped)?;
 
         // A trial that ran early on an idle core counts as progress only now that it is needed.
-        if lock(&self.unread).remove(&id) {
-            (self.watch)(Step::Ended);
+        if lock(&self.unread).remove(id) {
+            watch(Step::Ended);
         }
-        lock(&self.read).insert(id);
+        lock(&self.read).insert(id.to_owned());
         Ok(measured.map(|values| Reading::new(values, inputs.scenario())))
     }
 
-    fn measure_on(&self, workers: &dyn Workers, inputs: &Inputs, size: Size) -> Option<Measured> {
-        let go_on = || self.workers_error.get().is_none() && (self.watch)(Step::Advanced(0));
+    fn find_or_simulate(
+        &self,
+        inputs: &Inputs,
+        size: Size,
+        id: &str,
+        watch: Watch<'_>,
+        simulate: impl FnOnce() -> Option<Simulated>,
+    ) -> Option<Measured> {
+        let mut footprint = None;
+        let measured = self.cache.get(id, || {
+            if let Some(source) = self.sources.find(inputs, size) {
+                self.reused.fetch_add(1, Ordering::Relaxed);
+                return self.cache.peek(&source).filter(|_| watch(Step::Ended));
+            }
+
+            let simulated = simulate()?;
+            footprint = simulated.footprint;
+            Some(simulated.measured)
+        })?;
+
+        // Only now can others find its reading.
+        if let Some(footprint) = footprint {
+            self.sources.add(inputs, size, id.to_owned(), footprint);
+        }
+        Some(measured)
+    }
+
+    fn measure_on(
+        &self,
+        workers: &dyn Workers,
+        inputs: &Inputs,
+        size: Size,
+        watch: Watch<'_>,
+    ) -> Option<Simulated> {
+        let go_on = || self.workers_error.get().is_none() && watch(Step::Advanced(0));
         match remote::measure(workers, inputs, size, &go_on) {
-            Ok(measured) => measured.inspect(|_| _ = (self.watch)(Step::Ended)),
+            Ok(simulated) => simulated.inspect(|_| _ = watch(Step::Ended)),
             Err(error) => {
                 self.workers_error.get_or_init(|| error);
                 None
@@ -212,12 +348,12 @@ impl<'a> Table<'a> {
 
     fn run_when_idle(&self, inputs: &Inputs, size: Size) -> Option<Measured> {
         let id = Reading::id(inputs, size);
-        self.cache.get(&id, || {
+        self.find_or_simulate(inputs, size, &id, self.watch, || {
             let core = self.cores.wait_for_idle()?;
             let watch = |_| (self.watch)(Step::Advanced(0)) && core.give_way();
-            let measured = Reading::measure(inputs, size, &watch)?;
+            let simulated = Reading::measure(inputs, size, &watch)?;
             lock(&self.unread).insert(id.clone());
-            Some(measured)
+            Some(simulated)
         })
     }
 

@@ -197,13 +197,7 @@ impl<'a> Search<'a> {
             trade_offs: trade_offs::all(objectives),
             trade_off: 0,
             queued: with_parts(&plan.space, &plan.start),
-            population: vec![Rated {
-                changes: Changes::new(),
-                gain: 0.0,
-                score: 0.0,
-                violation: 0.0,
-                obstacle: None,
-            }],
+            population: vec![Rated::BASELINE],
             history: Vec::new(),
             positions: BTreeMap::new(),
             steps: Vec::new(),
@@ -451,6 +445,13 @@ impl<'a> Search<'a> {
         Ok(())
     }
 
+    /// Records a generation that was stopped, unless it had not begun.
+    pub(crate) fn close_generation(&mut self, trials: &Trials<'_>) {
+        if self.steps.last().is_none_or(|last| last.candidates < self.history.len()) {
+            self.record_step(trials);
+        }
+    }
+
     /// Asks for `count` children, and restarts an algorithm for vectors that has no new one.
     fn ask_with_restarts(&mut self, trials: &Trials<'_>, count: usize) -> Vec<Changes> {
         let mut offspring = self.ask(trials, count);
@@ -491,9 +492,10 @@ impl<'a> Search<'a> {
             return Ok(());
         }
 
-        self.active = seeds.len();
+        // If the rating is stopped, the members have run only the seeds so far.
+        let before = std::mem::replace(&mut self.active, seeds.len());
         let leader = self.leader().clone();
-        self.rate_population(trials)?;
+        self.rate_population(trials).inspect_err(|_| self.active = before)?;
 
         // The rest of the population often shares what makes the leader fail on new seeds.
         let rated = rate_one(trials, &self.scoring, &leader, self.full_sample())?;
@@ -519,7 +521,11 @@ impl<'a> Search<'a> {
         trials: &mut Trials<'_>,
         keep: impl Fn(&Changes) -> bool,
     ) -> Result<(), Stopped> {
+        // The baseline stays in any case, so that a rating that is stopped leaves a leader.
         self.population.retain(|member| keep(&member.changes));
+        if self.population.is_empty() {
+            self.population.push(Rated::BASELINE);
+        }
         for trade_off in self.trade_offs.iter_mut().filter(|trade_off| !keep(&trade_off.leader)) {
             trade_off.leader.clear();
         }
@@ -529,7 +535,7 @@ impl<'a> Search<'a> {
     /// Ranks the population anew, after the seeds, the hazards or the scoring have changed.
     fn rate_population(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
         let mut members: Vec<Changes> =
-            self.population.drain(..).map(|member| member.changes).collect();
+            self.population.iter().map(|member| member.changes.clone()).collect();
 
         // The baseline is always feasible, so the population cannot end up empty.
         for changes in self.trade_offs.iter().map(|trade_off| &trade_off.leader).chain([BASELINE]) {
@@ -542,6 +548,7 @@ impl<'a> Search<'a> {
         for member in &rated {
             self.note_obstacle(member);
         }
+        self.population.clear();
         self.select_population(rated);
         self.share_population();
         Ok(())

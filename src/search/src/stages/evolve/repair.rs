@@ -124,18 +124,11 @@ impl Search<'_> {
         self.resume(trials);
         let used = self.trials_used(trials);
 
-        // The last step is recorded again below, with the population that the new hazards leave.
+        // The last step is recorded again below, with the population that the new hazards leave,
+        // also if the repairs are stopped.
         self.steps.pop();
         self.remember(rejected.clone(), [None; 2], "reuse");
-        self.rate_population(trials)?;
-
-        let rated = rate_one(trials, &self.scoring, rejected, self.full_sample())?;
-        let guilty = self.repair(trials, rated, mending)?;
-        if mending == Mending::OnlyDrop {
-            let is_part =
-                |member: &Changes| member.keys().all(|gene| member.get(gene) == rejected.get(gene));
-            self.retain(trials, |member| is_part(member) || Some(member) == passed)?;
-        }
+        let guilty = self.race_repairs_of(trials, rejected, mending, passed);
 
         // A mutation that added nothing beside the guilty remedy may help without it.
         if let Some(genetic) = self.strategy.genetic() {
@@ -150,9 +143,29 @@ impl Search<'_> {
         self.share_population();
         self.record_step(trials);
 
+        let guilty = guilty?;
         let mut changes = rejected.clone();
         changes.retain(|gene, _| guilty.contains(&self.remedies.remedy_of(*gene)));
         Ok(changes)
+    }
+
+    fn race_repairs_of(
+        &mut self,
+        trials: &mut Trials<'_>,
+        rejected: &Changes,
+        mending: Mending,
+        passed: Option<&Changes>,
+    ) -> Result<BTreeSet<usize>, Stopped> {
+        self.rate_population(trials)?;
+
+        let rated = rate_one(trials, &self.scoring, rejected, self.full_sample())?;
+        let guilty = self.repair(trials, rated, mending)?;
+        if mending == Mending::OnlyDrop {
+            let is_part =
+                |member: &Changes| member.keys().all(|gene| member.get(gene) == rejected.get(gene));
+            self.retain(trials, |member| is_part(member) || Some(member) == passed)?;
+        }
+        Ok(guilty)
     }
 
     /// Races the repairs of a candidate. Returns the remedies that were to blame at first.

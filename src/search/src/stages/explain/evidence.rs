@@ -67,21 +67,6 @@ fn benefit(
     Ok(space.scenario.episodes.is_some().then(|| doubt.to_owned()))
 }
 
-/// The winner without each change, with the held-out seeds that [`of_change`] runs it on first.
-pub(crate) fn first_runs(
-    trials: &mut Trials<'_>,
-    winner: &Changes,
-    [validation, held_out]: [&[Seed]; 2],
-) -> Result<Vec<(Changes, Vec<Seed>)>, Stopped> {
-    let mut runs = Vec::new();
-    for rest in trials.plan.space.without_each(winner) {
-        if let Some(kind) = helped(trials, [&rest, winner], validation)?.first() {
-            runs.push((rest, seeds_of(&trials.plan.space, kind, held_out)));
-        }
-    }
-    Ok(runs)
-}
-
 /// The kinds of episode in which the winner has visibly fewer errors than the rest of its changes,
 /// the greatest gain first.
 fn helped(

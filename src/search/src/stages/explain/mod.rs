@@ -15,7 +15,7 @@ use super::answer::{Dropped, SearchResult};
 use super::front::Point;
 use super::guard::Rejected;
 use super::verdict::Confirmation;
-use super::{Run, choice};
+use super::{Phase, Run, choice};
 use crate::genes::space::Changes;
 use crate::plan::change::{Change, describe, stored_changes};
 use crate::plan::conditions::Condition;
@@ -28,6 +28,7 @@ impl Run<'_> {
     /// Builds the [`SearchResult`] from the verdict, with the measurements that explain the winner.
     pub(super) fn explain(&mut self) -> Result<(), SearchError> {
         let plan = self.plan;
+        self.show(Phase::Explaining);
         let mut confirmation = self.confirmation.take().expect("the verdict comes first");
         let held_out = confirmation.seeds.clone();
         let is_confirmed = confirmation.finding.is_confirmed();
@@ -45,12 +46,17 @@ impl Run<'_> {
 
         let changes = self.describe_winner(&held_out)?;
         let recommended = if is_confirmed { &changes[..] } else { &[] };
-        let on_search_seeds = self.trials.at(plan.sizes.search, |trials| {
-            curves::measure(trials, &self.search.scoring, &self.finalists[0].changes, recommended)
+        let on_search_seeds = self.optionally("the curves of the changes", |run| {
+            let winner = &run.finalists[0].changes;
+            run.trials.at(plan.sizes.search, |trials| {
+                curves::measure(trials, &run.search.scoring, winner, recommended)
+            })
         })?;
-        self.explain_family(&mut confirmation)?;
+        self.optionally("the weak points and the assumed values that matter most", |run| {
+            run.explain_family(&mut confirmation)
+        })?;
 
-        let second_answer = self.second_answer()?;
+        let second_answer = self.optionally("a bolder answer", Self::second_answer)?;
         let front = self.points(second_answer.as_ref());
 
         // The winner differs from the chosen point only if the user has left changes out.
@@ -65,7 +71,11 @@ impl Run<'_> {
             comparison.condition == Condition::NoFaults && comparison.baseline.error_rate == 0.0
         });
 
-        self.effort.trials = self.effort.trials.max(self.trials.count());
+        self.effort.trials = self.effort.trials.max(self.trials_read());
+        let mut assumptions = plan.assumptions();
+        assumptions.extend(self.guard.note_on_sample.clone());
+        assumptions.append(&mut self.shortfalls);
+
         self.result = Some(SearchResult {
             scenario: if plan.scenarios().len() > 1 { plan.name() } else { scenario.name.clone() },
             baseline: plan.baseline.clone(),
@@ -74,7 +84,7 @@ impl Run<'_> {
             has_passed_over_slos: is_automatic && self.search.scoring.unit.slo_excess == 0.0,
             baseline_note: plan.baseline_note(),
             start_warning: plan.start_warning().filter(|_| !is_clean_without_faults),
-            assumptions: plan.assumptions(),
+            assumptions,
             next_steps,
             has_closed_load: scenario
                 .loads
@@ -131,13 +141,19 @@ impl Run<'_> {
 
         let mut changes = describe(self.plan, winner);
         for (change, share) in changes.iter_mut().zip(shares) {
-            let seeds = [&gainful[..], held_out];
             change.share = share;
-            change.evidence =
-                evidence::of_change(&mut self.trials, space, (winner, change.position), seeds)?;
         }
-
         changes.shared_sort_by(|first, second| second.share.total_cmp(&first.share));
+
+        self.optionally("the evidence for every change", |run| {
+            let winner = &run.finalists[0].changes;
+            for change in &mut changes {
+                let seeds = [&gainful[..], held_out];
+                change.evidence =
+                    evidence::of_change(&mut run.trials, space, (winner, change.position), seeds)?;
+            }
+            Ok::<(), Stopped>(())
+        })?;
         Ok(changes)
     }
 

@@ -4,8 +4,8 @@ use hms_inputs::Inputs;
 use hms_machine::sort::SharedSort;
 use hms_stack::Configuration;
 use hms_study::outcomes::{
-    Cases, Examination, Fault, Figure, Grid, GridError, Judged, Reach, Setback, Severity, Stopped,
-    Table, Touch, seeds,
+    Cases, Examination, Fault, Figure, Grid, GridError, Judged, Reach, Setback, Severity, Size,
+    Stopped, Table, Touch, seeds,
 };
 
 use crate::plan::SearchError;
@@ -20,33 +20,43 @@ use crate::stages::Run;
 use crate::stages::attack::{StressFinding, StressTest, find_weaknesses};
 
 /// The most collapses that are run again at the size of the verdict.
-const REPLAYS_MAX: usize = 4;
+pub(crate) const REPLAYS_MAX: usize = 4;
 /// The most sites (a kind of episode at a service) that get more cases because one case shows harm.
-const SITES_MAX: usize = 3;
+pub(crate) const SITES_MAX: usize = 3;
 /// The cases that such a site runs at first, and at most. Over the most cases, a single one whose
 /// error rate rises by 20 points no longer makes the mean count as worse.
 const SITE_CASES_FIRST: usize = 6;
-const SITE_CASES_MAX: usize = 54;
+pub(crate) const SITE_CASES_MAX: usize = 54;
 /// While the answer is open, a fault of the stress test gets up to so many times its first seeds.
 const STRESS_GROWTH: usize = 3;
 
-/// What `hms review` finds if a model gets this stack, and how many trials that takes.
+/// The result of a review.
+#[derive(Default)]
+pub(crate) struct Reviewed {
+    pub(crate) findings: Vec<Judged>,
+    trials: usize,
+    note_on_sample: Option<String>,
+}
+
+/// What `hms review` finds if a model gets this stack. Suspicions are tested at this `size`.
 pub(crate) fn review(
     table: &Table<'_>,
     model: &Inputs,
     stack: &Configuration,
     criteria: &Criteria,
-) -> Result<(Vec<Judged>, usize), GridError> {
+    size: Size,
+) -> Result<Reviewed, GridError> {
     let touches = Touch::between(model.stack(), stack);
     let reach = Reach::of(model, &touches);
     if !reach.has_users(model.scenario()) {
-        return Ok((Vec::new(), 0));
+        return Ok(Reviewed::default());
     }
-    let mut grid = Grid::new(table, model, reach)?;
+    let mut grid = Grid::new(table, model, reach)?.judged_at(size);
     let sides = [grid.side(model)?, grid.side(&model.with_stack(stack.clone()))?];
     let mut examination = Examination::new(&mut grid, sides, &touches);
     examination.accepted = Figure::ALL.into_iter().find(|figure| criteria.accepts(*figure, None));
-    Ok((examination.findings()?, grid.trials))
+    let findings = examination.findings()?;
+    Ok(Reviewed { findings, note_on_sample: examination.note_on_sample, trials: grid.trials })
 }
 
 impl Run<'_> {
@@ -78,7 +88,15 @@ impl Run<'_> {
     pub(super) fn check_by_review(&mut self) -> Result<(), SearchError> {
         let stack = self.checked_stack();
         let model = self.plan.inputs().with_seed(self.plan.seeds.gate);
-        let (findings, trials) = review(self.trials.table, &model, &stack, self.trials.criteria())?;
+        let Reviewed { findings, trials, note_on_sample } = review(
+            self.trials.table,
+            &model,
+            &stack,
+            self.trials.criteria(),
+            self.plan.sizes.survivors,
+        )?;
+
+        self.guard.note_on_sample = note_on_sample;
         self.trials.count_others(trials);
         findings.iter().for_each(|judged| self.note(judged));
         Ok(())

@@ -1,23 +1,29 @@
 //! The gate: checks a candidate for what it makes worse, and has it repaired until it passes.
 //!
 //! **Contract.** No winner leaves this stage with a setback that the search knows and does not
-//! tolerate. A suspicion that is still open counts as one. The baseline always passes.
+//! tolerate, or without all its checks. A suspicion that is still open counts as a setback. The
+//! baseline always passes.
 
 pub(crate) mod checks;
 
+use hms_machine::sort::SharedSort;
 use hms_study::outcomes::difference::{LEVEL, p_above};
 use hms_study::outcomes::{Judged, Setback, Stopped};
 
 use super::attack::StressTest;
+use super::evolve::SearchEnd;
 use super::evolve::repair::Mending;
 use super::{Phase, Run};
 use crate::genes::space::Changes;
 use crate::plan::SearchError;
+use crate::plan::budget::Share;
 use crate::plan::conditions::Condition;
 use crate::plan::method::Check;
 use crate::plan::tolerance::{Evidence, Tolerance};
 use crate::rating::hazard::{Hazard, WorstCases};
-use crate::rating::trials::Trials;
+use crate::rating::trials::{BASELINE, Trials};
+use crate::rating::{Rated, rate_one};
+use crate::storage::EvolveError;
 use crate::stress::faults::Faults;
 
 /// A rejected winner is offered as a second answer if it removes so much more of the baseline's loss.
@@ -25,6 +31,11 @@ const BOLDER_GAIN_MIN: f64 = 0.1;
 /// After this many rejections, remedies are only dropped. So the gate ends, at worst with the
 /// baseline.
 const REPAIRS_MAX: usize = 8;
+
+const NONE_HAS_PASSED: &str = "The budget of the checks for harm has ended before any candidate \
+    passed them. Another --seed, or fewer --genes, may find one that does.";
+const AN_EARLIER_HAS_PASSED: &str = "The budget of the checks for harm has ended before the best \
+    candidate passed them. These changes are those of an earlier one that has.";
 
 /// A candidate that has failed at the gate.
 #[derive(Clone, Debug)]
@@ -34,6 +45,15 @@ pub(crate) struct Rejected {
     pub(crate) guilty: Changes,
     /// The reasons for the rejection; empty if the candidate has only exceeded a limit.
     pub(crate) setbacks: Vec<Setback>,
+}
+
+/// A candidate that has passed the gate, with what the gate has found.
+#[derive(Clone, Debug)]
+struct Passed {
+    changes: Changes,
+    note_on_sample: Option<String>,
+    setbacks: Vec<Setback>,
+    stress: Option<StressTest>,
 }
 
 /// How far a candidate is checked.
@@ -51,10 +71,15 @@ pub(crate) struct Guard {
     pub(crate) rejected: Vec<Rejected>,
     /// The faults of the stress test that have rejected a candidate.
     rejecting_faults: Vec<Faults>,
+    /// The check that has rejected the last candidate. It is the likeliest to reject a repair.
+    strictest: Option<Check>,
     /// The last candidate that has passed.
-    passed: Option<Changes>,
-    /// The candidate that the next three fields are about.
+    passed: Option<Passed>,
+    /// The candidate that the next five fields are about, and its checks so far.
     checked: Changes,
+    done: Vec<Check>,
+    /// Says at which services it was reviewed, if not at all that it changes.
+    pub(crate) note_on_sample: Option<String>,
     /// Its setbacks outside the stress test, and that test.
     pub(crate) setbacks: Vec<Setback>,
     pub(crate) stress: Option<StressTest>,
@@ -68,12 +93,37 @@ impl Guard {
             tolerance,
             rejected: Vec::new(),
             rejecting_faults: Vec::new(),
+            strictest: None,
             passed: None,
             checked: Changes::new(),
+            done: Vec::new(),
+            note_on_sample: None,
             setbacks: Vec::new(),
             stress: None,
             objections: Vec::new(),
         }
+    }
+
+    /// Turns to a candidate, and forgets the findings on another.
+    fn turn_to(&mut self, candidate: &Changes) {
+        if self.checked != *candidate {
+            self.checked.clone_from(candidate);
+            self.done.clear();
+            self.note_on_sample = None;
+            self.setbacks.clear();
+            self.stress = None;
+            self.objections.clear();
+        }
+    }
+
+    /// Whether a check of a candidate has ended.
+    pub(crate) fn has_checked(&self, candidate: &Changes, check: Check) -> bool {
+        self.checked == *candidate && self.done.contains(&check)
+    }
+
+    /// What its checks so far hold against a candidate that has not been rejected yet.
+    pub(super) fn objections_to(&self, candidate: &Changes) -> &[Setback] {
+        if self.checked == *candidate { &self.objections } else { &[] }
     }
 
     /// Whether a candidate has failed at the gate.
@@ -88,12 +138,64 @@ impl Guard {
 }
 
 impl Run<'_> {
-    /// Checks the winner, and chooses another until one passes.
+    /// Checks the winner, and chooses another until one passes or the budget ends.
     pub(super) fn guard(&mut self) -> Result<(), SearchError> {
-        while !self.passes_gate(&self.winner().clone(), Until::FirstObjection)? {
-            self.replace_winner()?;
+        self.guard_after(|_| Ok(()))
+    }
+
+    /// The same after the verdict has objected to the winner.
+    pub(super) fn guard_another(&mut self) -> Result<(), SearchError> {
+        self.guard_after(Self::replace_winner)
+    }
+
+    fn guard_after(
+        &mut self,
+        first: impl FnOnce(&mut Self) -> Result<(), SearchError>,
+    ) -> Result<(), SearchError> {
+        self.share = Share::Gate;
+        let has_passed = self.within(Share::Gate, |run| {
+            first(run)?;
+            while !run.passes_gate(&run.winner().clone(), Until::FirstObjection)? {
+                run.replace_winner()?;
+            }
+            Ok::<(), SearchError>(())
+        })?;
+        if has_passed.is_some() { Ok(()) } else { self.fall_back() }
+    }
+
+    /// Ends the gate with the last candidate that has passed it, or else with the baseline.
+    fn fall_back(&mut self) -> Result<(), SearchError> {
+        let is_late = self.is_late_for(Share::Gate);
+        let passed = self.guard.passed.clone().filter(|passed| !passed.changes.is_empty());
+        let mut winner = None;
+        if let Some(passed) = passed.filter(|passed| !self.guard.has_rejected(&passed.changes)) {
+            // Hazards may have been found since.
+            let sample = self.plan.seeds.validation_sample();
+            let rated = rate_one(&mut self.trials, &self.search.scoring, &passed.changes, sample)?;
+            winner = (!rated.fails_hazard()).then_some((rated, passed));
         }
-        Ok(())
+
+        // With more time, the same search would go on. A verdict on the baseline would only hide that.
+        if self.guard.tolerance == Tolerance::Picked || (is_late && winner.is_none()) {
+            return Err(EvolveError::BudgetSpent.into());
+        }
+        if is_late {
+            self.effort.ended = SearchEnd::Time;
+        }
+
+        let Some((rated, passed)) = winner else {
+            self.shortfalls.push(NONE_HAS_PASSED.to_owned());
+            self.guard.turn_to(BASELINE);
+            return Ok(self.set_winner(vec![Rated::BASELINE])?);
+        };
+        self.shortfalls.push(AN_EARLIER_HAS_PASSED.to_owned());
+        let guard = &mut self.guard;
+        guard.turn_to(&passed.changes);
+        guard.done.clone_from(&self.plan.method.checks);
+        guard.note_on_sample = passed.note_on_sample;
+        guard.setbacks = passed.setbacks;
+        guard.stress = passed.stress;
+        Ok(self.set_winner(vec![rated])?)
     }
 
     /// Checks the leader of the generations, and has it repaired if it fails. Returns whether it
@@ -111,26 +213,37 @@ impl Run<'_> {
     /// passes unchecked.
     fn passes_gate(&mut self, candidate: &Changes, until: Until) -> Result<bool, SearchError> {
         // A leader that has passed during the generations keeps its findings as the winner.
-        let is_known = self.guard.checked == *candidate;
-        if !is_known {
-            self.guard.checked.clone_from(candidate);
-            self.guard.setbacks.clear();
-            self.guard.stress = None;
-        }
+        self.guard.turn_to(candidate);
 
-        for check in &self.plan.method.checks {
+        let mut checks = self.plan.method.checks.clone();
+        checks.shared_sort_by_key(|check| Some(*check) != self.guard.strictest);
+        for check in checks {
             // Only the single cases depend on the trials that a candidate has run since.
-            let is_due = !candidate.is_empty() && (!is_known || *check == Check::SingleCases);
-            if is_due && (until == Until::LastCheck || !self.guard.wants_another()) {
-                self.show(Phase::Stressing, self.trials_left());
-                self.check(*check)?;
+            let is_due = check == Check::SingleCases || !self.guard.done.contains(&check);
+            let had_objection = self.guard.wants_another();
+            if candidate.is_empty() || !is_due || (had_objection && until == Until::FirstObjection)
+            {
+                continue;
+            }
+
+            self.show(if check == Check::Review { Phase::Reviewing } else { Phase::Stressing });
+            self.check(check)?;
+            self.guard.done.push(check);
+            if self.guard.wants_another() && !had_objection {
+                self.guard.strictest = Some(check);
             }
         }
 
-        if !self.guard.wants_another() {
-            self.guard.passed = Some(candidate.clone());
+        let has_passed = !self.guard.wants_another();
+        if has_passed {
+            self.guard.passed = Some(Passed {
+                changes: candidate.clone(),
+                note_on_sample: self.guard.note_on_sample.clone(),
+                setbacks: self.guard.setbacks.clone(),
+                stress: self.guard.stress.clone(),
+            });
         }
-        Ok(!self.guard.wants_another())
+        Ok(has_passed)
     }
 
     /// Runs one check on the candidate at the gate.
@@ -160,7 +273,7 @@ impl Run<'_> {
     }
 
     /// Rejects the winner, and chooses among its repairs and the rest of the population.
-    pub(super) fn replace_winner(&mut self) -> Result<(), SearchError> {
+    fn replace_winner(&mut self) -> Result<(), SearchError> {
         self.reject()?;
         self.choose()?;
         if self.plan.objectives().len() > 1 {
@@ -171,25 +284,32 @@ impl Run<'_> {
 
     /// Rejects the candidate that has just failed, and lets the search repair it.
     fn reject(&mut self) -> Result<(), SearchError> {
-        let changes = std::mem::take(&mut self.guard.checked);
+        self.show(Phase::Repairing);
+        let changes = self.guard.checked.clone();
+
         // The result names the first setback, and that of the last check has the most cases.
         let mut setbacks = std::mem::take(&mut self.guard.objections);
         setbacks.reverse();
-        self.guard.setbacks.clear();
-        self.guard.stress = None;
+        self.guard.turn_to(BASELINE);
 
-        let may_soften = self.guard.rejected.len() < REPAIRS_MAX;
+        // A part of the candidate is likelier to pass than a milder form, so the last rounds go to
+        // those.
+        let has_room = self.share != Share::Gate || self.has_room_for_gate(Share::Gate, 1);
+        let may_soften = has_room && self.guard.rejected.len() < REPAIRS_MAX;
         let mending = if may_soften { Mending::SoftenOrDrop } else { Mending::OnlyDrop };
 
         // Repairs race against the population, so they run at the size of the generations.
         let size = self.trials.resize(self.plan.sizes.search);
-        let passed = self.guard.passed.as_ref();
-        let guilty = self.search.replace(&mut self.trials, &changes, mending, passed)?;
-        self.record()?;
+        let passed = self.guard.passed.as_ref().map(|passed| &passed.changes);
+        let guilty = self.search.replace(&mut self.trials, &changes, mending, passed);
+        let recorded = self.record();
         self.trials.resize(size);
 
-        self.guard.rejected.push(Rejected { changes, guilty, setbacks });
-        Ok(())
+        // It stays rejected if the repairs were stopped, and all its changes count as guilty then.
+        let blamed = guilty.clone().unwrap_or_else(|_| changes.clone());
+        self.guard.rejected.push(Rejected { changes, guilty: blamed, setbacks });
+        guilty?;
+        recorded
     }
 
     /// The first rejected candidate that causes no collapse or duplicate write, if it gains clearly

@@ -1,0 +1,114 @@
+//! Keeps each stage within its share of the trials and of the time, and says how much is left.
+
+use std::time::{Duration, Instant};
+
+use hms_study::outcomes::Allowance;
+
+use super::{Phase, Run, SearchProgress, Surroundings};
+use crate::plan::budget::Share;
+use crate::plan::pace::Pace;
+
+/// A verdict may end so much after the time limit, since all else is lost without it.
+const GRACE_ONE_IN: u32 = 10;
+
+impl Run<'_> {
+    /// Does some work within a share and what earlier ones have left; `None` if that was not enough.
+    pub(super) fn within<T, E>(
+        &mut self,
+        share: Share,
+        work: impl FnOnce(&mut Self) -> Result<T, E>,
+    ) -> Result<Option<T>, E> {
+        let table = self.trials.table;
+        table.within(self.allowance(share), || work(self))
+    }
+
+    /// Measures something that the result can do without. If the budget has no room for it, the
+    /// result says so, and gets the default.
+    pub(super) fn optionally<T: Default, E>(
+        &mut self,
+        subject: &str,
+        work: impl FnOnce(&mut Self) -> Result<T, E>,
+    ) -> Result<T, E> {
+        let found = self.within(Share::Explanation, work)?;
+        if found.is_none() {
+            self.shortfalls.push(format!("The budget has left no room for {subject}."));
+        }
+        Ok(found.unwrap_or_default())
+    }
+
+    /// How far the whole search may go.
+    pub(super) fn total_allowance(&self) -> Allowance {
+        let Surroundings { began, time, .. } = self.surroundings;
+        Allowance {
+            trials: self.plan.trials_max().map(|most| self.read_before + most),
+            until: time.map(|time| began + time + time / GRACE_ONE_IN),
+        }
+    }
+
+    fn allowance(&self, share: Share) -> Allowance {
+        let Surroundings { began, time, .. } = self.surroundings;
+        let until = |limit: Duration| {
+            began + limit.saturating_sub(self.pace().reserve_after(self.plan, share, limit))
+        };
+        Allowance {
+            trials: self.plan.allowed_until(share).map(|most| self.read_before + most),
+            until: time.map(until),
+        }
+    }
+
+    /// Whether the time of a share is over.
+    pub(super) fn is_late_for(&self, share: Share) -> bool {
+        self.allowance(share).until.is_some_and(|until| Instant::now() >= until)
+    }
+
+    /// Whether a share has room for so many more candidates at the gate.
+    pub(super) fn has_room_for_gate(&self, share: Share, rounds: u32) -> bool {
+        let Allowance { trials, until } = self.allowance(share);
+        let needed = self.trials.table.trials_read() + u64::from(rounds) * self.plan.gate_round();
+        let time = self.pace().time_of(self.plan.least_by_size(Share::Gate));
+        let left = |until: Instant| until.saturating_duration_since(Instant::now());
+        trials.is_none_or(|most| needed <= most)
+            && until.is_none_or(|until| time.saturating_mul(rounds) <= left(until))
+    }
+
+    /// The trials of this search so far. None counts twice.
+    pub(super) fn trials_read(&self) -> u64 {
+        self.trials.table.trials_read() - self.read_before
+    }
+
+    pub(super) fn pace(&self) -> Pace {
+        self.surroundings.pace.updated(self.plan, self.trials.table)
+    }
+
+    /// What is left of the time limit.
+    pub(super) fn time_left(&self) -> Option<Duration> {
+        let Surroundings { began, time, .. } = self.surroundings;
+        time.map(|time| time.saturating_sub(began.elapsed()))
+    }
+
+    pub(super) fn show(&self, phase: Phase) {
+        (self.surroundings.show)(self.progress(phase));
+    }
+
+    /// How far the search has come, if the present share takes all that is expected of it.
+    pub(super) fn progress(&self, phase: Phase) -> SearchProgress {
+        let done = self.trials_read();
+        let mut own = self.plan.expected_by_size(self.share);
+        if self.share == Share::Generations {
+            own[0] = own[0].saturating_sub(done);
+        }
+
+        let later = Share::ALL.into_iter().filter(|later| *later > self.share);
+        let left =
+            own.iter().sum::<u64>() + later.map(|later| self.plan.expected_in(later)).sum::<u64>();
+        let pace = self.pace();
+        let time = pace.time_of(own).saturating_add(pace.time_after(self.plan, Some(self.share)));
+        SearchProgress {
+            phase,
+            done,
+            expected: (done + left).min(self.plan.trials_max().unwrap_or(u64::MAX)),
+            time_left: time.min(self.time_left().unwrap_or(Duration::MAX)),
+            nothing_fails: false,
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! What a simulated trial has come near, from the simulator's record and from its trace.
+
+use hms_machine::{AgentId, Cause, Duration, Record};
+use hms_scenario::model::{Abandoned, FaultKind};
+use hms_sim::services::placement::Placement;
+use hms_sim::world::{AttemptFailure, CallFootprint, load_begins};
+use hms_trial::{Outcome, TraceKind, Trial};
+use serde::{Deserialize, Serialize};
+
+/// The footprint of a trial.
+#[derive(Debug, Serialize, Deserialize)]
+pub(in crate::outcomes) struct Footprint {
+    pub(super) services: Vec<Service>,
+    /// Whether only callers read deadlines, and all clocks keep time.
+    pub(super) has_plain_servers: bool,
+    /// Whether all calls pass proxies without a host, whose timers are never late.
+    pub(super) has_shared_proxy: bool,
+    pub(super) has_drain: bool,
+}
+
+/// The footprint of a service.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Service {
+    /// That of the calls to each operation; `None` if there were none.
+    pub(super) calls: Vec<Option<Calls>>,
+    /// The most calls in progress, and the most attempts at one replica.
+    pub(super) most_calls: u32,
+    pub(super) most_at_replica: u32,
+    /// Whether its own calls end with the deadline of their request.
+    pub(super) passes_deadlines_on: bool,
+    pub(super) is_external: bool,
+    /// Whether a probe may have failed, also because a process was starting.
+    pub(super) has_failed_probe: bool,
+    /// Whether a caller has ejected a replica, or marked it as down.
+    pub(super) has_ejection: bool,
+    /// Whether a supervisor has stopped a process that had not crashed.
+    pub(super) has_kill: bool,
+    /// Whether a pod was released, deleted or added.
+    pub(super) has_other_pods: bool,
+}
+
+/// See [`CallFootprint`]. Times are in nanoseconds.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Calls {
+    pub(super) longest_attempt: u64,
+    pub(super) longest_call: u64,
+    last_failed: [u32; AttemptFailure::ALL.len()],
+    pub(super) is_held_back: bool,
+    pub(super) is_unreachable: bool,
+    pub(super) has_read_deadline: bool,
+    pub(super) least_left: Option<u64>,
+}
+
+impl Footprint {
+    /// `None` if the stack can change during the run, or a script decides: either may read anything.
+    pub(in crate::outcomes) fn of(trial: &Trial, outcome: &Outcome) -> Option<Footprint> {
+        let Trial { scenario, stack, .. } = trial;
+        if stack.rollout.enabled || stack.script.is_some() {
+            return None;
+        }
+
+        let recorded = scenario.services.iter().zip(&outcome.recorder.footprint);
+        let services = recorded.map(|(service, recorded)| Service {
+            calls: recorded.calls.iter().map(Calls::new).collect(),
+            most_calls: recorded.most_calls,
+            most_at_replica: recorded.most_at_replica,
+            passes_deadlines_on: service.server.when_abandoned() != Abandoned::Continue,
+            is_external: service.external,
+            // The timeout of a probe is also that of its questions to other services.
+            has_failed_probe: recorded.has_failed_probe || !service.readiness_needs.is_empty(),
+            has_ejection: false,
+            has_kill: false,
+            has_other_pods: false,
+        });
+        let faults = || outcome.schedule.faults.iter().map(|fault| &fault.kind);
+        let shares_proxy =
+            |service: &hms_scenario::model::Service| service.server.deployment.shares_proxy;
+
+        let mut footprint = Footprint {
+            services: services.collect(),
+            has_plain_servers: !servers_read_deadlines(trial) && !faults().any(moves_clocks),
+            has_shared_proxy: scenario.services.iter().all(shares_proxy),
+            has_drain: faults().any(|kind| *kind == FaultKind::Drain),
+        };
+        footprint.add_events_of_replicas(trial, outcome);
+        Some(footprint)
+    }
+
+    fn add_events_of_replicas(&mut self, trial: &Trial, outcome: &Outcome) {
+        let recorder = &outcome.recorder;
+        let places = Placement::new(&trial.scenario);
+        let service_of = |agent: AgentId| places.agents[agent.index()].service.index();
+
+        let released = recorder.updates.iter().map(|row| row.service.index());
+        let deleted = recorder.deletions.iter().map(|row| service_of(row.agent));
+        let scaled = recorder.scalings.iter().map(|row| service_of(row.agent));
+        for service in released.chain(deleted).chain(scaled) {
+            self.services[service].has_other_pods = true;
+        }
+
+        // In a running system, the first processes are up before that.
+        let is_up = load_begins(&trial.scenario.run);
+        for row in &recorder.trace {
+            match row.kind {
+                TraceKind::AgentStarting { .. } if row.at < is_up => {}
+                TraceKind::AgentDown { agent, .. } | TraceKind::AgentStarting { agent, .. } => {
+                    self.services[service_of(agent)].has_failed_probe = true;
+                }
+                TraceKind::NodeDown(_) | TraceKind::NodePaused(_) => {
+                    self.services.iter_mut().for_each(|service| service.has_failed_probe = true);
+                }
+                TraceKind::Stack {
+                    record: Record::RecoveryStarted { agent, cause, .. }, ..
+                } if cause != Cause::Crash => {
+                    self.services[service_of(agent)].has_kill = true;
+                }
+                TraceKind::Stack { record: Record::Ejected(agent), .. } => {
+                    self.services[service_of(agent)].has_ejection = true;
+                }
+                _ => {}
+            }
+        }
+    }
+}
+
+/// Whether anything at a replica reads the deadlines of its requests while they are not due.
+fn servers_read_deadlines(Trial { scenario, stack, .. }: &Trial) -> bool {
+    let mut overridden = stack.overrides.settings().map(|(_, name, _)| name);
+    stack.shedding.enabled
+        || overridden.any(|name| name == "shedding.enabled")
+        || stack.checks.enabled
+        || stack.placement.enabled
+        || (stack.supervisor.enabled && stack.supervisor.verify)
+        || scenario.services.iter().any(|service| service.journal.is_some())
+}
+
+fn moves_clocks(kind: &FaultKind) -> bool {
+    matches!(
+        kind,
+        FaultKind::ClockStep { .. } | FaultKind::ClockDrift { .. } | FaultKind::ClockStrobe { .. }
+    )
+}
+
+impl Calls {
+    fn new(recorded: &CallFootprint) -> Option<Calls> {
+        recorded.is_made.then(|| Calls {
+            longest_attempt: recorded.longest_attempt.as_nanos(),
+            longest_call: recorded.longest_call.as_nanos(),
+            last_failed: recorded.last_failed,
+            is_held_back: recorded.is_held_back,
+            is_unreachable: recorded.is_unreachable,
+            has_read_deadline: recorded.has_read_deadline,
+            least_left: recorded.least_left.map(Duration::as_nanos),
+        })
+    }
+
+    /// The highest number of an attempt that has failed in this way, from 1; 0 if none has.
+    pub(super) fn last_failed(&self, failure: AttemptFailure) -> u32 {
+        self.last_failed[failure as usize]
+    }
+
+    /// Whether any attempt has failed, or was held back.
+    pub(super) fn has_setback(&self) -> bool {
+        self.is_held_back || self.last_failed.iter().any(|last| *last > 0)
+    }
+}
