@@ -257,7 +257,10 @@ impl Node {
         let report = coordination.open_breakers.report(self.calls.all_closed(), open, cx.now);
         let Some(agents) = report else { return };
         match self.elected() {
-            Some(leader) if leader == self.id => self.handle_breaker_report(self.id, agents, cx),
+            Some(leader) if leader == self.id => {
+                self.handle_breaker_report(self.id, agents, cx);
+                self.update_deadlines();
+            }
             Some(leader) => cx.send(leader, StackMessage::Avoid { agents }),
             None => {}
         }

@@ -3,12 +3,13 @@
 //! The driver asks after every input, and most inputs are calls, requests and heartbeats, which can
 //! move the deadline of one component at most. So the deadlines are stored, in three parts.
 
-use hms_machine::Instant;
+use hms_machine::{Input, Instant};
 
-use super::Node;
+use super::{Node, StackMessage};
 use crate::balancing::Endpoints;
 use crate::changes::Changes;
 use crate::coordination::{Coordination, Leases};
+use crate::rollout::RolloutMessage;
 
 /// The earliest of some deadlines, as one number: nanoseconds, and the greatest for none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,8 +66,24 @@ impl Deadlines {
     }
 }
 
+/// Whether the handler of an input stores the deadlines that it moves, if it moves any.
+pub(super) fn are_kept_by(input: &Input<StackMessage>) -> bool {
+    match input {
+        Input::Call(_)
+        | Input::CallEnded(_)
+        | Input::Request(_)
+        | Input::RequestEnded { .. }
+        | Input::Message { message: StackMessage::Heartbeat(_), .. } => true,
+        Input::Message { message: StackMessage::Rollout(message), .. } => {
+            matches!(**message, RolloutMessage::Poll(_) | RolloutMessage::Status(_))
+        }
+        _ => false,
+    }
+}
+
 impl Node {
     /// To be called after anything that may have moved a deadline.
+    #[inline(never)]
     pub(super) fn update_deadlines(&mut self) {
         self.deadlines = self.find_deadlines();
     }
@@ -77,6 +94,7 @@ impl Node {
         assert_eq!(self.deadlines, self.find_deadlines());
     }
 
+    #[inline(always)]
     fn find_deadlines(&self) -> Deadlines {
         let mut others = Earliest::default();
         others.add(self.life.write_at);

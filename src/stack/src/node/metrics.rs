@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use hms_machine::{Duration, Input, Instant, NodeId, StackFault};
+use hms_machine::{Duration, Effect, Input, Instant, NodeId, StackFault};
 
 use super::message::StackMessage;
 use super::{Cx, Node};
@@ -63,9 +63,12 @@ impl Node {
     /// Counts the effects of an input, which begin at `first`.
     pub(super) fn count_effects(&mut self, first: usize, cx: &Cx<'_>) {
         if let Some(measured) = &mut self.measured {
-            cx.effects()[first..]
-                .iter()
-                .for_each(|effect| measured.own.effect(effect, &self.directory));
+            for effect in &cx.effects()[first..] {
+                // Most effects are messages, which are not counted.
+                if !matches!(effect, Effect::Send { .. }) {
+                    measured.own.effect(effect, &self.directory);
+                }
+            }
         }
     }
 

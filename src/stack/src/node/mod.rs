@@ -293,20 +293,44 @@ impl Machine for Node {
 }
 
 impl Node {
-    /// Handles an input that may move any deadline.
+    /// Handles an input of any kind, and keeps the deadlines up to date.
     fn handle_any(&mut self, input: Input<StackMessage>, cx: &mut Cx<'_>) {
         if self.impairment.is_some() {
             self.handle_impaired(input, cx);
-        } else {
-            self.handle_input(input, cx);
+            return self.update_deadlines();
         }
-        self.update_deadlines();
+
+        // Observers move no deadline, unless the metrics begin or end with this input.
+        let keeps_deadlines = deadlines::are_kept_by(&input)
+            && self.measured.is_some() == self.configuration.metrics.enabled;
+        self.handle_input(input, cx);
+        if !keeps_deadlines {
+            self.update_deadlines();
+        }
     }
 
-    /// Passes an input to the components that it concerns.
+    /// Handles an input, and shows it and its effects to the observers.
+    #[inline(always)]
     fn handle_input(&mut self, input: Input<StackMessage>, cx: &mut Cx<'_>) {
         let counted = self.count_input(&input, cx);
         self.observe_for_changes(&input, cx);
+
+        match input {
+            Input::Message { from, message: StackMessage::Heartbeat(ref beat) } => {
+                self.on_heartbeat(from, beat, cx)
+            }
+            input => self.dispatch(input, cx),
+        }
+
+        if let Some(first) = counted.filter(|first| *first < cx.effects().len()) {
+            self.count_effects(first, cx);
+            self.note_effects(first, cx);
+        }
+    }
+
+    /// Passes an input to the components that it concerns.
+    #[inline(never)]
+    fn dispatch(&mut self, input: Input<StackMessage>, cx: &mut Cx<'_>) {
         match input {
             Input::Booted => self.on_boot(cx),
             Input::Message { from, message } => self.handle_message(from, message, cx),
@@ -345,10 +369,6 @@ impl Node {
                     self.write_life(TRIAL, cx);
                 }
             }
-        }
-        if let Some(first) = counted {
-            self.count_effects(first, cx);
-            self.note_effects(first, cx);
         }
     }
 

@@ -22,7 +22,6 @@ impl Node {
         self.deadlines.calls = Earliest::of(self.calls.deadline());
         if self.coordination.is_some() {
             self.report_open_breakers(cx);
-            self.update_deadlines();
         }
     }
 
