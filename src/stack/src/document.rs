@@ -106,6 +106,10 @@ pub fn overrides(document: &Document) -> impl Iterator<Item = (Scope, Tunable, V
 /// out. Its overrides come after the installed ones.
 pub fn apply(installed: &Configuration, document: &Document) -> Configuration {
     let mut configuration = installed.clone();
+    if document.keys().all(|name| name == RELEASE) {
+        return configuration;
+    }
+
     configuration.walk(&mut Each(&mut |tunable, present| {
         *present = document
             .get(tunable.name)
@@ -130,6 +134,10 @@ pub fn apply(installed: &Configuration, document: &Document) -> Configuration {
 
 /// The values of `new` that `old` does not have.
 pub fn difference(old: &Configuration, new: &Configuration) -> Document {
+    if old == new {
+        return Document::new();
+    }
+
     let pairs = parameters(old).into_iter().zip(parameters(new));
     let of_stack = pairs
         .filter(|(old, new)| old.1 != new.1)
@@ -179,6 +187,15 @@ pub fn schema(installed: &Configuration) -> Result<Schema, SchemaError> {
     let rules = vec![Rule { names: CRITICAL.map(str::to_owned).into(), check }];
     let schema = Schema::new(declared.chain([release]), rules)?;
     Ok(schema.with_optional(|name| Some(range(&scoped(name)?.1))))
+}
+
+/// Whether [`schema`] is sure to succeed. This takes a small part of its time.
+pub(crate) fn has_schema(installed: &Configuration) -> bool {
+    let mut are_admitted = true;
+    installed.clone().walk(&mut Each(&mut |tunable, value| {
+        are_admitted &= range(tunable).admits(&setting(*value));
+    }));
+    are_admitted && installed.script.is_none() && installed.conflicts().is_empty()
 }
 
 /// Whether a rule about this parameter refuses an end of its range while all others have their

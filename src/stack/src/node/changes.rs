@@ -136,7 +136,7 @@ impl Node {
 
     /// Takes the planner's answer. Its CPU time counts even if this node leads no more.
     pub(super) fn follow_plan(&mut self, plan: &Plan, cx: &mut Cx<'_>) {
-        let fleet = self.fleet();
+        let fleet = self.fleet(true);
         let Some(changes) = &mut self.changes else { return };
         changes.planning_cpu.settle(plan.proposal.change, plan.cpu);
         if let Some(leader) = &mut changes.leader {
@@ -145,10 +145,14 @@ impl Node {
         self.control(None, cx);
     }
 
-    fn fleet(&self) -> Fleet {
+    fn fleet(&self, is_whole: bool) -> Fleet {
         let is_up = |host| self.cluster.is_up(host, &self.peers);
         let returns = |agent| may_return(agent, self.configuration.supervision(), &self.directory);
-        Fleet::new(&self.peers, &self.assignments, is_up, returns)
+        if is_whole {
+            Fleet::new(&self.peers, &self.assignments, is_up, returns)
+        } else {
+            Fleet::only_disturbed(&self.peers, &self.assignments, is_up, returns)
+        }
     }
 
     fn drain_for_change(&mut self, agent: AgentId, is_overdue: bool, cx: &mut Cx<'_>) {
@@ -185,8 +189,11 @@ impl Node {
 
     /// Lets the leader take an instruction and go on, and proposes its store.
     pub(super) fn control(&mut self, instruction: Option<&Instruction>, cx: &mut Cx<'_>) {
-        let fleet = leader_of(&mut self.changes).is_some().then(|| self.fleet());
-        let (Some(fleet), Some(leader)) = (fleet, leader_of(&mut self.changes)) else { return };
+        let Some(leader) = leader_of(&mut self.changes) else { return };
+        let needs_whole_fleet = instruction.is_some() || !leader.only_watches();
+        let fleet = self.fleet(needs_whole_fleet);
+
+        let Some(leader) = leader_of(&mut self.changes) else { return };
         cx.charge(Component::Supervisor);
         if let Some(instruction) = instruction {
             leader.instruct(instruction, &self.configuration, &fleet, cx);

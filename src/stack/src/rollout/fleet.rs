@@ -18,6 +18,12 @@ pub(crate) struct Fleet {
     pub(crate) has_moves: bool,
 }
 
+/// The agents that were deployed on a host, and are on another now.
+fn moved_away(host: NodeId, assignments: &Assignments) -> impl Iterator<Item = AgentId> {
+    let deployed = assignments.directory().agents_of(host).iter().copied();
+    deployed.filter(move |agent| assignments.node_of(*agent) != host)
+}
+
 impl Fleet {
     /// `may_return`: whether an agent that was moved will go back to its host.
     pub(crate) fn new(
@@ -37,25 +43,27 @@ impl Fleet {
                 .map(|agent| directory.agents[agent.index()].service)
                 .collect()
         };
-        let away = |host: NodeId| {
-            directory
-                .agents_of(host)
-                .iter()
-                .filter(move |agent| assignments.node_of(**agent) != host)
-        };
-        let lacks_agents = |host| away(host).any(|agent| may_return(*agent));
         Fleet {
             working: (0..directory.nodes.len())
                 .map(NodeId::from_index)
                 .filter(works)
                 .map(|node| (node, (place(node).zone, services(node))))
                 .collect(),
-            has_moves: peers.members().any(|host| away(host).next().is_some()),
-            disturbed: peers
-                .members()
-                .filter(|host| !is_up(*host) || lacks_agents(*host))
-                .collect(),
+            has_moves: peers.members().any(|host| moved_away(host, assignments).next().is_some()),
+            ..Fleet::only_disturbed(peers, assignments, is_up, may_return)
         }
+    }
+
+    /// The same without the nodes that work, which only a change needs.
+    pub(crate) fn only_disturbed(
+        peers: &Peers,
+        assignments: &Assignments,
+        is_up: impl Fn(NodeId) -> bool,
+        may_return: impl Fn(AgentId) -> bool,
+    ) -> Self {
+        let lacks_agents = |host| moved_away(host, assignments).any(&may_return);
+        let disturbed = peers.members().filter(|host| !is_up(*host) || lacks_agents(*host));
+        Fleet { disturbed: disturbed.collect(), ..Fleet::default() }
     }
 
     pub(super) fn nodes(&self) -> impl DoubleEndedIterator<Item = NodeId> {

@@ -86,6 +86,11 @@ impl Leader {
         Some(Command::Configure { serial: store.serial, data: store.encode() })
     }
 
+    /// See [`Controller::only_watches`].
+    pub(crate) fn only_watches(&self) -> bool {
+        self.controller.only_watches()
+    }
+
     /// See [`Controller::set_abreast`].
     pub(crate) fn set_abreast(&mut self, hosts: u32) {
         self.controller.set_abreast(hosts);

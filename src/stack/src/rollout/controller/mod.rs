@@ -17,6 +17,7 @@
 //! - Urgent changes wait for hosts like any other, and each new leader restarts that wait.
 
 mod faults;
+mod history;
 mod strategy;
 
 use std::collections::VecDeque;
@@ -39,7 +40,8 @@ use super::impact::Impact;
 use super::message::Status;
 use super::orders::Orders;
 use super::store::{Latest, Progress, Store};
-use crate::{Configuration, document};
+use crate::Configuration;
+use history::LazyHistory;
 use strategy::Strategy;
 
 /// Versions that the store keeps.
@@ -83,7 +85,7 @@ enum Phase {
 pub(crate) struct Controller {
     configuration: RolloutConfiguration,
     installed: Arc<Configuration>,
-    history: History,
+    history: LazyHistory,
     /// The next store, with the serial number of the last one.
     store: Store,
     /// The last one.
@@ -119,7 +121,7 @@ impl Controller {
         let mut controller = Controller {
             configuration,
             installed: Arc::clone(installed),
-            history: History::resume(document::schema(installed).ok()?, store.revisions.clone())?,
+            history: LazyHistory::resume(installed, store.revisions.clone())?,
             proposed: store.clone(),
             store,
             phase: Phase::Idle,
@@ -143,6 +145,11 @@ impl Controller {
     /// Sets how many hosts may restart their agents at a time.
     pub(crate) fn set_abreast(&mut self, hosts: u32) {
         self.configuration.abreast = hosts;
+    }
+
+    /// Whether [`Controller::advance`] needs no more of a fleet than its disturbed hosts.
+    pub(crate) fn only_watches(&self) -> bool {
+        matches!(self.phase, Phase::Idle) && !self.is_paused && self.orders.are_done()
     }
 
     /// Whether a push would be taken up.
@@ -476,7 +483,7 @@ impl Controller {
                 reason: objection.name().to_owned(),
             };
             self.history.restore(self.store.stable, note).expect("versions in use are kept");
-            self.keep(self.history.clone());
+            self.keep(History::clone(&self.history));
         }
         self.orders.replace(self.store.versions.keys().copied(), self.history.newest().version);
         (self.phase, self.is_paused) = (Phase::RollingBack, false);
@@ -505,7 +512,7 @@ impl Controller {
     fn keep(&mut self, mut history: History) {
         history.clean_up(KEPT);
         self.store.revisions = history.revisions().cloned().collect();
-        self.history = history;
+        self.history.replace(history);
     }
 
     fn report_end(&mut self) {
