@@ -279,10 +279,11 @@ impl Trial {
         if !show(Instant::ZERO, 0) {
             return Err(RunError::Interrupted { events: 0, now: Instant::ZERO });
         }
-        // Only those who inspect a simulation read the history of readings. A rollout
+        // Only those who inspect a simulation read the history of readings. A push
         // compares whole configurations, so it needs them unchanged.
         let mut stack = self.stack.clone();
-        stack.history.enabled &= stack.rollout.enabled;
+        stack.history.enabled &=
+            stack.rollout.enabled && self.faults().iter().any(|fault| fault.kind.push().is_some());
         let mut simulation = self.simulation_with(stack);
         let should_stop = &mut |now, events| !show(now, events);
         if self.ends_when_settled {
