@@ -18,7 +18,14 @@ pub enum Tally {
 /// The greatest value that a majority of the voters has reached, where a voter without a value
 /// has 0. `None` without voters: nobody holds anything back.
 pub fn reached(voters: &BTreeSet<NodeId>, value: impl Fn(NodeId) -> u64) -> Option<u64> {
-    let mut values: Vec<u64> = voters.iter().map(|voter| value(*voter)).collect();
+    // A leader asks this at every response, so a group of the usual size allocates nothing.
+    let (mut few, mut many) = ([0; 9], Vec::new());
+    let values = few.get_mut(..voters.len()).unwrap_or_else(|| {
+        many.resize(voters.len(), 0);
+        &mut many
+    });
+    values.iter_mut().zip(voters).for_each(|(place, voter)| *place = value(*voter));
+
     values.sort_unstable();
     // Of n ascending values, n/2 + 1 stand at or after this one.
     let lowest_of_majority = values.len().checked_sub(1)? / 2;

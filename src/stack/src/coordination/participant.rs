@@ -17,6 +17,7 @@ use hms_raft::store::Reply;
 
 use super::avoidance::{BreakerReports, OpenBreakers, Replicas};
 use super::proposals::Proposals;
+use super::voters::Choice;
 use super::{Change, Command, CoordinationConfiguration, Member, Output, Registry, Start};
 use crate::beliefs::assignments::Moves;
 
@@ -51,6 +52,8 @@ pub(crate) struct Coordination {
     leads: Option<Leading>,
     pub(crate) proposals: Proposals,
     pub(crate) open_breakers: OpenBreakers,
+    /// `None` until this node has led.
+    pub(crate) choice: Option<Box<Choice>>,
 }
 
 /// What a node keeps while it leads.
@@ -114,6 +117,7 @@ impl Coordination {
             leads: None,
             proposals: Proposals::default(),
             open_breakers: OpenBreakers::default(),
+            choice: None,
         })
     }
 

@@ -61,6 +61,10 @@ impl Proposals {
 
     /// The assignments once all proposals are agreed on.
     pub(crate) fn applied_to(&self, assignments: &Assignments) -> Assignments {
+        if self.moves.is_empty() && self.entries.is_empty() {
+            return assignments.clone();
+        }
+
         let moves = Moves::of(self.moves.values().map(|(change, _)| *change));
         let mut expected = assignments.clone();
         expected.merge(&moves.with(self.entries.clone()));

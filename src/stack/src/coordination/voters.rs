@@ -26,9 +26,45 @@ pub(crate) struct Candidates<'a> {
     pub(crate) leader_can_write: bool,
 }
 
+/// The voters that were wanted last, with all that the choice depended on. A leader asks several
+/// times a second, and nearly always nothing has changed.
+#[derive(Clone, Debug)]
+pub(crate) struct Choice {
+    configuration: CoordinationConfiguration,
+    /// For each host, whether it is a member, is up, and is fit.
+    hosts: Vec<[bool; 3]>,
+    voters: BTreeSet<NodeId>,
+    pub(crate) wanted: Option<BTreeSet<NodeId>>,
+}
+
 impl Candidates<'_> {
+    /// Chooses the [wanted](Self::wanted) voters, unless the `last` choice still holds.
+    pub(crate) fn choose(
+        &self,
+        voters: &BTreeSet<NodeId>,
+        last: Option<Box<Choice>>,
+    ) -> Box<Choice> {
+        let state = |node| [self.peers.is_member(node), (self.is_up)(node), self.is_fit(node)];
+        let hosts = (0..self.directory.hosts()).map(NodeId::from_index).map(state);
+        match last {
+            Some(last)
+                if last.configuration == *self.configuration
+                    && last.voters == *voters
+                    && hosts.clone().eq(last.hosts.iter().copied()) =>
+            {
+                last
+            }
+            Some(_) | None => Box::new(Choice {
+                configuration: *self.configuration,
+                hosts: hosts.collect(),
+                voters: voters.clone(),
+                wanted: self.wanted(voters),
+            }),
+        }
+    }
+
     /// The hosts that should vote in place of the present `voters`; `None` if no change can help.
-    pub(crate) fn wanted(&self, voters: &BTreeSet<NodeId>) -> Option<BTreeSet<NodeId>> {
+    fn wanted(&self, voters: &BTreeSet<NodeId>) -> Option<BTreeSet<NodeId>> {
         let wanted = self.voters_by_membership(voters)?;
         if !self.configuration.replace_voters {
             return Some(wanted);

@@ -75,6 +75,7 @@ impl Node {
 
     /// Takes the leader's next step towards the wanted voters. True if another one is due soon.
     fn change_voters(&mut self, cx: &mut Cx<'_>) -> bool {
+        let last = self.coordination.as_mut().and_then(|coordination| coordination.choice.take());
         let candidates = Candidates {
             configuration: &self.configuration.coordination,
             directory: &self.directory,
@@ -83,11 +84,15 @@ impl Node {
             leader: self.id,
             leader_can_write: !self.health_checks.is_disk_unusable(),
         };
-        let Some(wanted) = self.voters().and_then(|voters| candidates.wanted(voters)) else {
-            return false;
-        };
-        self.vote(cx, |member, now| member.approach(now, &wanted)) == Some(true)
-            && self.configuration.coordination.replace_voters
+        let Some(voters) = self.voters() else { return false };
+        let choice = candidates.choose(voters, last);
+
+        let wanted = choice.wanted.as_ref();
+        let goes_on = wanted.and_then(|to| self.vote(cx, |member, now| member.approach(now, to)));
+        if let Some(coordination) = &mut self.coordination {
+            coordination.choice = Some(choice);
+        }
+        goes_on == Some(true) && self.configuration.coordination.replace_voters
     }
 
     /// Changes of state replicas that have to begin, or to begin anew because the incoming host is
