@@ -1,8 +1,9 @@
 //! The names of the stack's metrics, and their series on one node.
 
-use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, ServiceId};
 use hms_metrics::{CounterId, GaugeId, HistogramId, Kind, Registry, RegistryError};
+
+use crate::collections::IdMap;
 
 macro_rules! metrics {
     ($($variant:ident: $kind:ident, $name:literal, $label:literal, $help:literal;)*) => {
@@ -62,15 +63,24 @@ metrics! {
 /// A metric, its service, and the value of its other label.
 type SeriesKey = (Metric, Option<ServiceId>, &'static str);
 
+/// Metric and service as one number, which is quick to look up: each call counts in several series.
+#[inline]
+fn number_of((metric, service, _): SeriesKey) -> u64 {
+    service.map_or(0, |service| service.index() as u64 + 1) << 8 | metric as u64
+}
+
 /// A registry in which each series is registered at its first use.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Instruments {
     pub(super) registry: Registry,
     /// Updates that have not been charged yet.
     pub(super) updates: u64,
-    counters: SortedMap<SeriesKey, CounterId>,
-    gauges: SortedMap<SeriesKey, GaugeId>,
-    histograms: SortedMap<SeriesKey, HistogramId>,
+    /// By [`number_of`]; counters also by the value of their other label.
+    counters: IdMap<u64, Vec<(&'static str, CounterId)>>,
+    gauges: IdMap<u64, GaugeId>,
+    histograms: IdMap<u64, HistogramId>,
+    /// The gauges in the order of their registration.
+    gauge_ids: Vec<GaugeId>,
 }
 
 impl Instruments {
@@ -79,40 +89,46 @@ impl Instruments {
     }
 
     pub(super) fn add(&mut self, key: SeriesKey, count: u64) {
-        let id = *self
-            .counters
-            .entry(key)
-            .or_insert_with(|| register(&mut self.registry, key, Registry::counter));
+        let (_, _, value) = key;
+        let labeled = self.counters.get_or_insert_with(number_of(key), Vec::new);
+        let known =
+            labeled.iter().find(|(known, _)| std::ptr::eq(*known, value) || *known == value);
+        let id = known.map(|(_, id)| *id).unwrap_or_else(|| {
+            let id = register(&mut self.registry, key, Registry::counter);
+            labeled.push((value, id));
+            id
+        });
+
         self.registry.add(id, count);
         self.updates += 1;
     }
 
     pub(super) fn record(&mut self, metric: Metric, service: ServiceId, time: Duration) {
         let key = (metric, Some(service), "");
-        let id = *self
-            .histograms
-            .entry(key)
-            .or_insert_with(|| register(&mut self.registry, key, Registry::histogram));
+        let new = || register(&mut self.registry, key, Registry::histogram);
+        let id = *self.histograms.get_or_insert_with(number_of(key), new);
         self.registry.record_duration(id, time);
         self.updates += 1;
     }
 
     /// Sets every gauge to zero, before a new reading is summed up with [`Instruments::raise`].
     pub(super) fn clear_gauges(&mut self) {
-        self.gauges.values().for_each(|id| self.registry.set(*id, 0.0));
+        self.gauge_ids.iter().for_each(|id| self.registry.set(*id, 0.0));
     }
 
     pub(super) fn raise(&mut self, metric: Metric, service: Option<ServiceId>, by: f64) {
         let key = (metric, service, "");
-        let id = *self
-            .gauges
-            .entry(key)
-            .or_insert_with(|| register(&mut self.registry, key, Registry::gauge));
+        let id = *self.gauges.get_or_insert_with(number_of(key), || {
+            let id = register(&mut self.registry, key, Registry::gauge);
+            self.gauge_ids.push(id);
+            id
+        });
         self.registry.set(id, self.registry.value(id) + by);
         self.updates += 1;
     }
 }
 
+#[cold]
 fn register<Id>(
     registry: &mut Registry,
     (metric, service, value): SeriesKey,

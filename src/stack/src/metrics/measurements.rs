@@ -1,6 +1,8 @@
 //! The metrics of one node: counted from its inputs and effects, and collected into a store at
 //! regular intervals.
 
+use std::sync::LazyLock;
+
 use hms_machine::sorted::SortedMap;
 use hms_machine::{
     AgentId, BreakerState, CallEnd, CallOutcome, Cause, Directory, Duration, Effect, Input,
@@ -19,7 +21,9 @@ const SERIES: Duration = Duration::from_micros(5);
 /// Relative error of the latencies in a report, which keeps them to a few dozen buckets.
 const REPORT_ERROR: f64 = 0.06;
 /// Attempts since the collection before: an increase begins at the last point before its range.
-const ATTEMPTS: &str = "increase(hms_attempts_total[1ms])";
+static ATTEMPTS: LazyLock<Query> = LazyLock::new(|| {
+    Query::parse("increase(hms_attempts_total[1ms])").expect("the query is valid")
+});
 
 /// The metrics of one node.
 #[derive(Clone, Debug)]
@@ -161,9 +165,7 @@ impl Metrics {
     }
 
     fn attempts(&self, now: Instant) -> SortedMap<ServiceId, (u64, u64)> {
-        let samples = Query::parse(ATTEMPTS)
-            .and_then(|query| query.at(&self.store, now))
-            .expect("attempts are a counter");
+        let samples = ATTEMPTS.at(&self.store, now).expect("attempts are a counter");
         let mut found: SortedMap<ServiceId, (u64, u64)> = SortedMap::new();
         for sample in samples {
             // The series for everything beyond the limit has no service.

@@ -56,7 +56,7 @@ impl<'a> Inhibitors<'a> {
     }
 
     pub(super) fn cover(&self, alert: &Alert) -> bool {
-        self.rules.iter().any(|(rule, places)| {
+        self.rules.iter().filter(|(_, places)| !places.is_empty()).any(|(rule, places)| {
             let place = alert.labels.only(&[rule.same]);
             let mut sources = places.get(&place).into_iter().flatten();
             // An alert does not explain itself.
