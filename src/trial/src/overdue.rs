@@ -67,7 +67,13 @@ impl AllRequests {
     pub(crate) fn add(&mut self, scenario: &Scenario, recorder: &Recorder, index: usize) {
         let load = &recorder.loads[index];
         let end = Instant::ZERO + scenario.run.duration;
-        self.latencies.add(&load.succeeded).expect("histograms of one shape");
+
+        // A copy is much quicker than a sum, which visits each of some 20,000 buckets.
+        if self.latencies.is_empty() {
+            self.latencies.clone_from(&load.succeeded);
+        } else {
+            self.latencies.add(&load.succeeded).expect("histograms of one shape");
+        }
         load.degraded
             .iter()
             .for_each(|degraded| self.latencies.add(degraded).expect("histograms of one shape"));
