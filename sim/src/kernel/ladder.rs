@@ -33,10 +33,10 @@ const CHUNK: usize = 16;
 const NO_CHUNK: u32 = u32::MAX;
 
 /// A slot with at most this many entries is sorted straight into the bottom.
-const DIRECT_MAX: u32 = 24;
+const DIRECT_MAX: u32 = 64;
 
 /// A bottom that grows beyond this is dealt out again, but for its `BOTTOM_KEPT` earliest.
-const BOTTOM_MAX: usize = 48;
+const BOTTOM_MAX: usize = 96;
 const BOTTOM_KEPT: usize = 16;
 
 /// Entries of one digit of one rung: a list of chunks of the pool, in the order in which they were
@@ -97,17 +97,15 @@ impl<E: Copy> Ladder<E> {
     }
 
     #[inline(always)]
-    pub(super) fn push(&mut self, entry: Entry<E>) {
+    pub(super) fn push(&mut self, time: u64, seq: u64, item: impl Fn() -> Item<E>) {
         self.len += 1;
-        if entry.time > self.bottom_last {
-            let rung = top_digit(entry.time ^ self.base);
-            self.push_later(rung, entry.time, entry.seq, entry.item);
-        } else if entry.time == self.present_time
-            && self.present.back().is_none_or(|back| back.seq < entry.seq)
+        if time > self.bottom_last {
+            self.push_later(top_digit(time ^ self.base), time, seq, item);
+        } else if time == self.present_time && self.present.back().is_none_or(|back| back.seq < seq)
         {
-            self.present.push_back(entry);
+            self.present.push_back(Entry { time, seq, item: item() });
         } else {
-            self.push_bottom(entry.time, entry.seq, entry.item);
+            self.push_bottom(time, seq, item);
         }
     }
 
@@ -187,25 +185,27 @@ impl<E: Copy> Ladder<E> {
     /// Takes the fields of an entry, which stay in registers. A whole one would be written to memory
     /// in parts and read back in one piece, which stalls the processor.
     #[inline(never)]
-    fn push_later(&mut self, rung: usize, time: u64, seq: u64, item: Item<E>) {
-        self.push_slot(rung, Entry { time, seq, item });
+    fn push_later(&mut self, rung: usize, time: u64, seq: u64, item: impl Fn() -> Item<E>) {
+        let entry = || Entry { time, seq, item: item() };
+        let place = self.take_place(rung, time, entry);
+        self.pool[place] = entry();
     }
 
     #[inline(always)]
-    fn push_bottom(&mut self, time: u64, seq: u64, item: Item<E>) {
-        let entry = Entry { time, seq, item };
+    fn push_bottom(&mut self, time: u64, seq: u64, item: impl Fn() -> Item<E>) {
+        let entry = || Entry { time, seq, item: item() };
+
         // Few entries are earlier, so they are moved one by one and not by a call of `memmove`.
         let mut place = self.bottom.len();
-        self.bottom.push(entry);
+        self.bottom.resize_with(place + 1, entry);
         let bottom = self.bottom.as_mut_slice();
-        let is_earlier = |other: &Entry<E>| {
-            other.time < entry.time || (other.time == entry.time && other.seq < entry.seq)
-        };
+        let is_earlier =
+            |other: &Entry<E>| other.time < time || (other.time == time && other.seq < seq);
         while place > 0 && is_earlier(&bottom[place - 1]) {
             bottom[place] = bottom[place - 1];
             place -= 1;
         }
-        bottom[place] = entry;
+        bottom[place] = entry();
         if self.bottom.len() > BOTTOM_MAX {
             self.deal_out_bottom();
         }
@@ -262,7 +262,7 @@ impl<E: Copy> Ladder<E> {
         (self.rungs_used, self.len) = (0, 0);
         (self.base, self.bottom_last, self.present_time) = (self.floor, self.floor, self.floor);
         entries.sort_unstable_by_key(Entry::key);
-        entries.into_iter().for_each(|entry| self.push(entry));
+        entries.into_iter().for_each(|entry| self.push(entry.time, entry.seq, || entry.item));
     }
 
     /// Opens slots until `bottom` or `present` has something; false if the rungs are empty. Both
@@ -338,11 +338,18 @@ impl<E: Copy> Ladder<E> {
 
     #[inline(always)]
     fn push_slot(&mut self, rung: usize, entry: Entry<E>) {
-        let digit = ((entry.time >> (rung as u32 * DIGIT_BITS)) & DIGIT_MASK) as usize;
+        let place = self.take_place(rung, entry.time, || entry);
+        self.pool[place] = entry;
+    }
+
+    /// Adds a place of the pool to the slot of a time. A new chunk gets copies of `filler`.
+    #[inline(always)]
+    fn take_place(&mut self, rung: usize, time: u64, filler: impl Fn() -> Entry<E>) -> usize {
+        let digit = ((time >> (rung as u32 * DIGIT_BITS)) & DIGIT_MASK) as usize;
         let slot = &mut self.slots[rung * SLOTS + digit];
         if (slot.end as usize).is_multiple_of(CHUNK) {
             let chunk = if self.free == NO_CHUNK {
-                grow(&mut self.pool, &mut self.links, entry)
+                grow(&mut self.pool, &mut self.links, filler())
             } else {
                 let chunk = self.free;
                 self.free = self.links[chunk as usize];
@@ -357,9 +364,9 @@ impl<E: Copy> Ladder<E> {
             }
             slot.end = chunk * CHUNK as u32;
         }
-        self.pool[slot.end as usize] = entry;
         slot.end += 1;
         slot.count += 1;
+        slot.end as usize - 1
     }
 
     /// Gives the entries of a slot, in order, to `take`, and its chunks to the free list.

@@ -69,9 +69,16 @@ impl<E: Copy> Queue<E> {
     /// Adds an entry. Its (time, seq) must be after that of the last entry popped.
     #[inline(always)]
     pub(super) fn push(&mut self, entry: Entry<E>) {
+        self.push_with(entry.time, entry.seq, || entry.item);
+    }
+
+    /// The same for an item that is made in its place. Otherwise it would be written to memory in
+    /// parts and read back in one piece, which stalls the processor.
+    #[inline(always)]
+    pub(super) fn push_with(&mut self, time: u64, seq: u64, item: impl Fn() -> Item<E>) {
         match self {
-            Queue::Ladder(ladder) => ladder.push(entry),
-            Queue::Heap(heap) => heap.push(entry.time, entry.seq, entry.item),
+            Queue::Ladder(ladder) => ladder.push(time, seq, item),
+            Queue::Heap(heap) => heap.push(time, seq, item()),
         }
     }
 

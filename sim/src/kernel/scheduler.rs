@@ -110,16 +110,21 @@ impl<E: Copy> Scheduler<E> {
     ///
     /// # Panics
     /// If the timer was freed.
-    #[inline]
+    #[inline(always)]
     pub fn set_timer(&mut self, timer: TimerId, at: Instant, event: E) {
         if self.in_the_past(at) {
             return;
         }
         let seq = self.take_place();
-        if let Some(entry) = self.timers.set(timer, at.as_nanos(), seq, event) {
-            self.queue.push(entry);
-            self.sweep_if_stale();
+        if let Some(index) = self.timers.set(timer, at.as_nanos(), seq, event) {
+            self.push_timer(at.as_nanos(), seq, index);
         }
+    }
+
+    #[inline(never)]
+    fn push_timer(&mut self, time: u64, seq: u64, index: u32) {
+        self.queue.push_with(time, seq, move || Item::Timer(index));
+        self.sweep_if_stale();
     }
 
     /// Cancels the timer; nothing if it is not set.

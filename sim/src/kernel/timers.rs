@@ -88,9 +88,9 @@ impl<E: Copy> Timers<E> {
         self.free.push(id.index);
     }
 
-    /// Sets the timer; returns the entry that must be pushed, if one must.
-    #[inline]
-    pub(super) fn set(&mut self, id: TimerId, time: u64, seq: u64, event: E) -> Option<Entry<E>> {
+    /// Sets the timer; returns its index if an entry must be pushed for it.
+    #[inline(always)]
+    pub(super) fn set(&mut self, id: TimerId, time: u64, seq: u64, event: E) -> Option<u32> {
         let timer = self.timer_mut(id);
         let was_set = timer.event.replace(event).is_some();
         timer.deadline = time;
@@ -102,7 +102,7 @@ impl<E: Copy> Timers<E> {
         timer.entry_time = time;
         timer.entry_seq = seq;
         self.stale += usize::from(was_set);
-        Some(Entry { time, seq, item: Item::Timer(id.index) })
+        Some(id.index)
     }
 
     pub(super) fn cancel(&mut self, id: TimerId) {

@@ -5,7 +5,7 @@
 //! has its word. So whether a feature is switched on, a fault is in progress, or a sampler rejects
 //! and draws again cannot move the numbers of any other part, nor of any other message.
 
-use hms_machine::{Draw, NodeId, Purpose, Streams};
+use hms_machine::{Draw, NodeId, Purpose, Ratio, Streams};
 
 /// The identity of a message for its random numbers: the same key gives the same draws, whatever
 /// was sent before it.
@@ -101,5 +101,12 @@ impl Draws<'_> {
     #[inline]
     pub(super) fn of(&self, part: Part) -> Draw {
         self.streams.draw(self.key.purpose.part(part.number()), self.key.entity, self.key.ordinal)
+    }
+
+    /// Whether the first word of a part makes an event of this probability happen.
+    #[inline]
+    pub(super) fn chance(&self, part: Part, probability: Ratio) -> bool {
+        let MessageKey { purpose, entity, ordinal } = self.key;
+        self.streams.chance(purpose.part(part.number()), entity, ordinal, probability)
     }
 }

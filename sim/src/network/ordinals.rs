@@ -19,7 +19,7 @@ pub(super) struct Ordinals(Vec<Sender>);
 struct Sender {
     /// Sorted by receiver.
     listed: Vec<(NodeId, u64)>,
-    /// Where in the list the last receiver was. The next one is usually behind it.
+    /// Where in the list the last receiver was. The next one is usually behind it, or the first.
     last: usize,
     /// By receiver; empty while the list is short.
     bytes: Vec<u8>,
@@ -38,9 +38,9 @@ impl Ordinals {
             *count += 1;
             return u64::from(*count - 1);
         }
-        let is_next = listed.get(*last + 1).is_some_and(|(node, _)| *node == to);
-        let found = if is_next {
-            Ok(*last + 1)
+        let next = if *last + 1 < listed.len() { *last + 1 } else { 0 };
+        let found = if listed.get(next).is_some_and(|(node, _)| *node == to) {
+            Ok(next)
         } else {
             listed.binary_search_by_key(&to, |(node, _)| *node)
         };

@@ -24,6 +24,8 @@ pub(super) struct PathModel {
     path: Path,
     /// No loss, duplication, reordering or damage: nothing to draw for but the latency.
     plain: bool,
+    /// The share that is lost, if that is all that can happen and does not depend on the link.
+    only_loss: Option<Ratio>,
     /// Of the latency.
     expected: Expected,
 }
@@ -83,9 +85,11 @@ impl Paths {
 
 impl PathModel {
     fn new(path: &Path) -> Self {
+        let only_loss = only_loss(path);
         PathModel {
             path: path.clone(),
-            plain: is_plain(path),
+            plain: only_loss == Some(Ratio::ZERO),
+            only_loss,
             expected: Expected::of(&path.latency),
         }
     }
@@ -100,6 +104,10 @@ impl PathModel {
         if self.plain {
             return PathFate::default();
         }
+        if let Some(share) = self.only_loss {
+            return PathFate { lost: draws.chance(Part::Fate, share), ..PathFate::default() };
+        }
+
         let mut draw = draws.of(Part::Fate);
         PathFate {
             lost: loss::loses(&self.path.loss, link, &mut draw),
@@ -126,11 +134,10 @@ impl PathModel {
     }
 }
 
-fn is_plain(path: &Path) -> bool {
-    path.loss == Loss::Bernoulli(Ratio::ZERO)
-        && path.duplicate.is_zero()
-        && path.reorder.chance.is_zero()
-        && path.corrupt.is_zero()
+fn only_loss(path: &Path) -> Option<Ratio> {
+    let Loss::Bernoulli(share) = path.loss else { return None };
+    (path.duplicate.is_zero() && path.reorder.chance.is_zero() && path.corrupt.is_zero())
+        .then_some(share)
 }
 
 /// One-way latency between regions: a base by geography and routing, and an exponential jitter for

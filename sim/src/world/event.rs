@@ -272,8 +272,10 @@ pub(crate) struct Reply {
     pub(crate) blame: Option<Blame>,
 }
 
-/// What a host's processor works on.
+/// What a host's processor works on. With a whole word as its tag it is copied in whole words, which
+/// the processor can forward from write to read.
 #[derive(Clone, Copy, Debug)]
+#[repr(u64)]
 pub(crate) enum Task {
     /// The stack handles a message.
     Deliver(FlightKey),

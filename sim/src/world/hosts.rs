@@ -496,8 +496,8 @@ impl<M: Machine> World<M> {
             match task {
                 Task::Job(job) => self.job_computed(job, kernel),
                 Task::Replay { instance, life } => self.journal_replayed(instance, life, kernel),
-                Task::Deliver(_)
-                | Task::Timeout
+                Task::Deliver(flight) => self.feed_message(node, flight, kernel),
+                Task::Timeout
                 | Task::Persisted { .. }
                 | Task::Agent { .. }
                 | Task::Measure

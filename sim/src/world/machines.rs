@@ -12,7 +12,7 @@ use hms_machine::{
 };
 
 use super::agents::InstancePlace;
-use super::event::{DiskTag, InstanceId, Payload, Task};
+use super::event::{DiskTag, FlightKey, InstanceId, Payload, Task};
 use super::requests::Admission;
 use super::{AlertRow, ConsensusRow, Kernel, TraceKind, World};
 use crate::call::Decision;
@@ -40,6 +40,7 @@ struct Handled {
 impl<M: Machine> World<M> {
     /// Queues work of the stack on the node's processor; an ingress node has none and works at
     /// once.
+    #[inline(always)]
     pub(super) fn feed_through_cpu(&mut self, node: NodeId, task: Task, kernel: &mut Kernel) {
         let now = kernel.now();
         let state = &mut self.nodes[node.index()];
@@ -55,13 +56,7 @@ impl<M: Machine> World<M> {
     /// A task of the stack has had its CPU time.
     pub(super) fn run_stack_task(&mut self, node: NodeId, task: Task, kernel: &mut Kernel) {
         match task {
-            Task::Deliver(flight) => {
-                if let Some((from, message)) = self.take_stack_message(flight) {
-                    self.drive(node, InputCost::Fixed, kernel, |machine, cx| {
-                        machine.handle(Input::Message { from, message }, cx)
-                    });
-                }
-            }
+            Task::Deliver(flight) => self.feed_message(node, flight, kernel),
             Task::Timeout => {
                 self.nodes[node.index()].waking = false;
                 self.feed_input(node, Input::Timeout, kernel);
@@ -80,6 +75,16 @@ impl<M: Machine> World<M> {
             }
             Task::Measure => self.measured(node, kernel),
             Task::Overhead | Task::Job(_) | Task::Replay { .. } => {}
+        }
+    }
+
+    /// Gives a message that has arrived to the node's machine.
+    #[inline(never)]
+    pub(super) fn feed_message(&mut self, node: NodeId, flight: FlightKey, kernel: &mut Kernel) {
+        if let Some((from, message)) = self.take_stack_message(flight) {
+            self.drive(node, InputCost::Fixed, kernel, |machine, cx| {
+                machine.handle(Input::Message { from, message }, cx)
+            });
         }
     }
 

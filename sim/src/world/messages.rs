@@ -110,8 +110,9 @@ impl<M: Machine> World<M> {
         let packets = 1 + u32::from(duplicate_at.is_some());
         let taken = false;
         let sent = kernel.now();
-        let flight = Flight { from, to, bytes, packets, taken, corrupt, sent, due, payload };
-        let event = Event::Deliver(self.flights.insert(flight), digest(from, to, bytes.0, kind));
+        let flight = |_| Flight { from, to, bytes, packets, taken, corrupt, sent, due, payload };
+        let event =
+            Event::Deliver(self.flights.insert_with_key(flight), digest(from, to, bytes.0, kind));
         kernel.schedule_at(due, event);
         if let Some(duplicate_at) = duplicate_at {
             kernel.schedule_at(duplicate_at, event);

@@ -15,6 +15,7 @@ macro_rules! id {
             }
 
             /// The id of table position `index`; tables hold at most 2^32 rows.
+            #[inline]
             pub fn from_index(index: usize) -> Self {
                 $name(u32::try_from(index).expect("table longer than 2^32 rows"))
             }

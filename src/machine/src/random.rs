@@ -128,8 +128,9 @@ impl Streams {
     /// What [`Draw::chance`] gives for the first word of this draw. What is certain draws nothing.
     #[inline]
     pub fn chance(&self, purpose: Purpose, entity: u64, ordinal: u64, probability: Ratio) -> bool {
-        probability == Ratio::ONE
-            || (!probability.is_zero() && self.draw(purpose, entity, ordinal).chance(probability))
+        let [seed, purpose] = self.draw(purpose, entity, ordinal).key;
+        let happens = || probability.happens(first_word(seed, purpose, ordinal, entity));
+        probability == Ratio::ONE || (!probability.is_zero() && happens())
     }
 }
 
@@ -215,8 +216,8 @@ impl Draw {
 
     /// [`Draw::open_uniform`] for a draw of which nothing more is needed. Of an unused draw, only
     /// the first word is computed.
-    #[inline]
-    pub(crate) const fn into_open_uniform(mut self) -> f64 {
+    #[inline(always)]
+    pub(crate) const fn last_open_uniform(&mut self) -> f64 {
         if self.next_block > 0 {
             return self.open_uniform();
         }

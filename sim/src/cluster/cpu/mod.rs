@@ -118,20 +118,21 @@ impl<T> Cpu<T> {
 
     /// A task arrives; `demand` is its CPU time on a core of speed 1. During a pause it takes its
     /// place and waits.
-    #[inline]
+    #[inline(always)]
     pub fn submit(&mut self, now: Instant, payload: T, demand: Duration, class: Class) {
         self.settle(now);
-        let task =
-            Task { payload, sequence: self.next_sequence, class, remaining: Work::of(demand) };
+        let sequence = self.next_sequence;
         self.next_sequence += 1;
+        let task = move || Task { payload, sequence, class, remaining: Work::of(demand) };
+
         if self.running.len() < self.cores {
-            let next = self.start(task, self.now);
+            let next = self.start(task(), self.now);
             if self.paused_at.is_none() {
                 self.next = self.next.min(next);
             }
             return;
         }
-        self.enqueue(task);
+        self.enqueue(task());
     }
 
     #[inline(never)]

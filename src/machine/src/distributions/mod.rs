@@ -209,7 +209,7 @@ impl Distribution {
     pub fn duration_from(&self, mut draw: Draw) -> Duration {
         match self {
             Distribution::LogNormal(lognormal) => {
-                lognormal_time::at(lognormal, draw.into_open_uniform())
+                lognormal_time::at(lognormal, draw.last_open_uniform())
             }
             other => other.sample_duration(&mut draw),
         }

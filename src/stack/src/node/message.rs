@@ -23,6 +23,8 @@ const HEADERS: u64 = 28;
 
 /// A message of the stack.
 #[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
+// With a whole word as its tag it is copied in whole words, which the processor can forward.
+#[repr(u64)]
 pub enum StackMessage {
     /// A heartbeat with the sender's status. Shared by all its receivers.
     Heartbeat(Arc<Beat>),
