@@ -232,6 +232,9 @@ impl<M: Machine> World<M> {
             }
         }
 
+        if let Some(preloader) = self.preloader {
+            self.preload_receivers(preloader, node, &effects, kernel);
+        }
         for effect in effects.drain(..) {
             match effect {
                 Effect::Send { to, message } => self.send_stack_message(node, to, message, kernel),

@@ -39,6 +39,7 @@ mod operator;
 mod outages;
 mod overrides;
 mod pods;
+mod preloading;
 mod probes;
 mod readings;
 mod reasons;
@@ -92,6 +93,7 @@ pub use messages::{Carries, InFlight};
 pub use operator::{NoticeRow, Planner};
 pub use overrides::Overrider;
 pub use pods::{Deletion, DeletionRow, UpdateRow};
+pub use preloading::Preloader;
 pub use reasons::{Blame, FailedRequests, Reasons, ServiceTally, Stage};
 pub use record::{
     AlertRow, ConsensusRow, Detail, LATE_WINDOW, LoadRecord, Recorder, Requests, SeriesRow, Totals,
@@ -176,6 +178,7 @@ pub struct World<M: Machine> {
     caches: caches::Caches,
     connections: connections::Connections,
     planner: Option<Planner<M::Configuration>>,
+    preloader: Option<Preloader<M>>,
     overrider: Option<Overrider<M::Configuration>>,
     overridden: overrides::Overridden,
     attachments: attachments::Attachments,
@@ -245,6 +248,7 @@ impl<M: Machine> World<M> {
                 scenario.run.warmup,
             ),
             planner: None,
+            preloader: None,
             overrider: None,
             attachments: attachments::Attachments::default(),
             overridden: overrides::Overridden::default(),

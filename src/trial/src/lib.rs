@@ -225,6 +225,7 @@ impl Trial {
         let mut simulation =
             World::simulation(Arc::clone(&self.scenario), Arc::new(stack), self.seed, setup);
         simulation.model.plan_with(planner::plan_in_simulation);
+        simulation.model.preload_with(Node::preload);
         simulation.model.override_with(|scenario, installed: &Arc<Configuration>, document| {
             settings::pushed_scenario(scenario, installed, document)
         });

@@ -279,8 +279,15 @@ impl<T> Cpu<T> {
         self.running.len()
     }
 
-    /// Puts a task on a free core; says when it will be done.
+    /// Reads what a new task will need, and returns a meaningless number.
     #[inline]
+    pub(crate) fn preload(&self) -> u64 {
+        let tasks = self.running.len() ^ self.waiting.len() ^ self.finished.len() ^ self.cores;
+        tasks as u64 ^ self.next ^ self.next_sequence ^ self.used.stack.as_nanos()
+    }
+
+    /// Puts a task on a free core; says when it will be done.
+    #[inline(always)]
     fn start(&mut self, task: Task<T>, at: u64) -> u64 {
         let done_at = at.saturating_add(self.rate.nanos(task.remaining));
         self.running.push(Running { task, since: at, done_at, slice_start: at });

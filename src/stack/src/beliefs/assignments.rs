@@ -112,8 +112,8 @@ pub(crate) struct Assignments {
     moves: Arc<Moves>,
     /// Digest of `moves`, stored because every heartbeat needs it.
     digest: u32,
-    /// The slots of the nodes that agents have left or come to.
-    changed_slots: Arc<VecMap<NodeId, Vec<AgentId>>>,
+    /// The slots of the nodes that agents have left or come to; `None` until one has moved.
+    changed_slots: Option<Arc<VecMap<NodeId, Vec<AgentId>>>>,
 }
 
 impl Assignments {
@@ -123,7 +123,7 @@ impl Assignments {
             directory,
             moves: Arc::default(),
             digest: Moves::default().digest(),
-            changed_slots: Arc::default(),
+            changed_slots: None,
         }
     }
 
@@ -196,13 +196,15 @@ impl Assignments {
 
     /// The agents of `node` with those that an autoscaler may add there, in order.
     pub(crate) fn slots_of(&self, node: NodeId) -> &[AgentId] {
-        self.changed_slots.get(&node).map_or_else(|| self.directory.agents_of(node), Vec::as_slice)
+        let changed = self.changed_slots.as_ref().and_then(|slots| slots.get(&node));
+        changed.map_or_else(|| self.directory.agents_of(node), Vec::as_slice)
     }
 
     /// Gives an agent a slot on the node that the moves name now, in place of that on `from`.
     fn change_slot(&mut self, agent: AgentId, from: NodeId) {
         let to = self.node_of(agent);
-        let (directory, slots) = (&self.directory, Arc::make_mut(&mut self.changed_slots));
+        let directory = &self.directory;
+        let slots = Arc::make_mut(self.changed_slots.get_or_insert_default());
         let at_first = |node| move || directory.agents_of(node).to_vec();
         slots.get_or_insert_with(from, at_first(from)).retain(|other| *other != agent);
         let there = slots.get_or_insert_with(to, at_first(to));

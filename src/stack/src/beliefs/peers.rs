@@ -245,12 +245,19 @@ impl Peers {
         }
     }
 
-    /// A node reports which of its agents are ready, and whether it is degraded. Gossip does not
-    /// carry incarnations here: with it every incarnation counts as 1.
+    /// A node reports its incarnation. Gossip does not carry incarnations here: with it every
+    /// incarnation counts as 1.
+    pub(crate) fn record_incarnation(&mut self, node: NodeId, incarnation: u64) {
+        if incarnation > 1 {
+            let life = self.lives.get_or_default(node);
+            *life = incarnation.max(*life);
+        }
+    }
+
+    /// A node reports which of its agents are ready, and whether it is degraded.
     pub(crate) fn record_status(
         &mut self,
         node: NodeId,
-        incarnation: u64,
         ready: &[AgentId],
         degraded: bool,
         assignments: &Assignments,
@@ -258,14 +265,10 @@ impl Peers {
         let peer = &mut self.nodes[node.index()];
         peer.set(Belief::Known, true);
         peer.set(Belief::Degraded, degraded);
-        let suspected = peer.is(Belief::Suspected);
-        if incarnation > 1 {
-            let life = self.lives.get_or_default(node);
-            *life = incarnation.max(*life);
-        }
-        if suspected {
+        if peer.is(Belief::Suspected) {
             return;
         }
+
         let well = self.well(node);
         let slots = assignments.slots_of(node);
         self.note_leaving(node, ready, slots);

@@ -80,6 +80,7 @@ impl Node {
             }
             self.peers.suspect(from, false, &self.assignments);
         }
-        self.peers.record_status(from, number.0, ready, false, &self.assignments);
+        self.peers.record_incarnation(from, number.0);
+        self.peers.record_status(from, ready, false, &self.assignments);
     }
 }

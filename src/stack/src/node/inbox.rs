@@ -17,6 +17,7 @@ impl Node {
         let Watch::Ring(watch) = &mut self.watch else { return };
         // The gap has to be read before the detector stores the new sequence number.
         let lost = watch.lost_before(from, beat);
+        let is_known_life = watch.incarnation_of(from) == Some(beat.incarnation);
         let script = self.configuration.script_for(Decision::Suspect);
         let Some(news) = watch.handle_heartbeat(from, beat, script, cx) else { return };
         self.health_checks.handle_timestamp(from, beat.sent, cx);
@@ -31,13 +32,10 @@ impl Node {
         self.peers.loads.record(from, beat.load, cx.now);
         self.peers.loads.record_shedding(&beat.shedding, &self.directory, cx.now);
         self.peers.note_hung(from, &beat.hung);
-        self.peers.record_status(
-            from,
-            beat.incarnation,
-            &beat.ready,
-            beat.degraded,
-            &self.assignments,
-        );
+        if !is_known_life {
+            self.peers.record_incarnation(from, beat.incarnation);
+        }
+        self.peers.record_status(from, &beat.ready, beat.degraded, &self.assignments);
 
         // Heartbeats are frequent, so a routine one updates only the detector's deadline.
         if is_routine {

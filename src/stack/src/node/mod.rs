@@ -13,6 +13,7 @@
 //! | [`cluster_view`] | references to the [beliefs](crate::beliefs), for decisions |
 //! | [`moves`] | carrying out moves: a node takes agents in, keeps them or hands them over |
 //! | [`deadlines`] | when the node wants to be woken |
+//! | [`preloading`] | spares a large simulated cluster most waits for memory |
 //! | [`serving`] | the inputs of calls and requests |
 //! | [`inbox`] | passes each message to its component |
 //! | [`endpoints`] | publishes ready replicas as Kubernetes does |
@@ -52,6 +53,7 @@ mod membership;
 mod message;
 mod metrics;
 mod moves;
+mod preloading;
 mod reconfiguration;
 mod recovery;
 mod requests;
@@ -409,13 +411,7 @@ impl Node {
     fn apply_facts(&mut self, node: NodeId, facts: Facts) {
         if facts.version == self.assignments.digest() {
             let statement = watch::statement_of(facts, self.assignments.slots_of(node));
-            self.peers.record_status(
-                node,
-                1,
-                &statement.ready,
-                statement.degraded,
-                &self.assignments,
-            );
+            self.peers.record_status(node, &statement.ready, statement.degraded, &self.assignments);
         }
     }
 

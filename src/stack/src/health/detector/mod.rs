@@ -53,6 +53,8 @@ pub struct Detector {
     rule: Rule,
     guard: Option<Guard>,
     peers: Vec<Peer>,
+    /// The number of them that are suspected.
+    suspected: usize,
     /// No peer can become suspected before this.
     look_at: Instant,
     /// What a script keeps for each peer; empty without one.
@@ -150,6 +152,7 @@ impl Detector {
             guard: Guard::new(configuration),
             look_at: if peers > 0 { peer.suspect_at } else { Instant::MAX },
             peers: vec![peer; peers],
+            suspected: 0,
             script_states: Vec::new(),
         }
     }
@@ -243,6 +246,7 @@ impl Detector {
                 return None;
             }
             peer.suspected = false;
+            self.suspected -= 1;
             self.look_at = self.look_at.min(peer.suspect_at);
             return Some(SuspicionChange::Trusted(position));
         }
@@ -276,6 +280,7 @@ impl Detector {
 
             if peer.suspect_at <= now {
                 peer.suspected = true;
+                self.suspected += 1;
                 report(SuspicionChange::Suspected(position));
             } else {
                 next_deadline = next_deadline.min(peer.suspect_at);
@@ -302,7 +307,21 @@ impl Detector {
 
     /// Whether any peer is suspected.
     pub fn suspects_any(&self) -> bool {
-        self.peers.iter().any(|peer| peer.suspected)
+        self.suspected > 0
+    }
+
+    /// Reads what is kept of the peer at `position`, and returns a meaningless number.
+    #[inline]
+    pub(crate) fn preload_peer(&self, position: usize) -> u64 {
+        let Peer { newest, last_heartbeat, suspected, window, .. } = &self.peers[position];
+        let flags = u64::from(newest.is_some()) ^ u64::from(*suspected);
+        flags ^ last_heartbeat.as_nanos() ^ window.preload_sums()
+    }
+
+    /// The same for the place of its next interval.
+    #[inline]
+    pub(crate) fn preload_samples(&self, position: usize) -> u64 {
+        self.peers[position].window.preload_values()
     }
 
     /// How suspicious the silence of the peer at `position` is: phi of the model for the phi

@@ -39,6 +39,20 @@ impl Window {
         self.squares += i128::from(value) * i128::from(value);
     }
 
+    /// Reads the sums, and returns a meaningless number.
+    #[inline]
+    pub(crate) fn preload_sums(&self) -> u64 {
+        self.sum as u64 ^ self.values.len() as u64
+    }
+
+    /// The same for the value that is replaced next, or the one beside the next free place.
+    #[inline]
+    pub(crate) fn preload_values(&self) -> u64 {
+        let is_full = self.values.len() == self.capacity;
+        let value = if is_full { self.values.get(self.oldest) } else { self.values.last() };
+        value.map_or(0, |value| *value as u64)
+    }
+
     /// Forgets everything.
     pub(crate) fn clear(&mut self) {
         *self = Window::new(self.capacity);

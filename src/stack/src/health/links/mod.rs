@@ -258,6 +258,20 @@ impl Links {
         peer.baseline.forget();
     }
 
+    /// Reads what is kept of the peer at `position`, and returns a meaningless number.
+    #[inline]
+    pub(crate) fn preload_peer(&self, position: usize) -> u64 {
+        let Peer { newest, zone, line, .. } = &self.peers[position];
+        u64::from(newest.is_some()) ^ u64::from(line.is_some()) ^ *zone as u64
+    }
+
+    /// The same for its zone, and the place of its next delay.
+    #[inline]
+    pub(crate) fn preload_samples(&self, position: usize) -> u64 {
+        let peer = &self.peers[position];
+        u64::from(self.zones[peer.zone].is_some()) ^ peer.baseline.preload()
+    }
+
     /// Takes a heartbeat of the peer at `position`.
     pub fn handle_heartbeat(
         &mut self,
@@ -338,8 +352,25 @@ impl Links {
         }
     }
 
-    #[inline(never)]
+    /// Gives an outcome to the tests of a question. A good one matters only where there is evidence.
+    #[inline(always)]
     fn ask(
+        &mut self,
+        position: usize,
+        question: Question,
+        bad: Option<Event>,
+        now: Instant,
+        report: &mut impl FnMut(LinkChange),
+    ) {
+        let peer = &self.peers[position];
+        let lines = [&peer.line, &self.zones[peer.zone], &self.all];
+        if bad.is_some() || lines.into_iter().any(|line| has_evidence(line, question)) {
+            self.observe(position, question, bad, now, report);
+        }
+    }
+
+    #[inline(never)]
+    fn observe(
         &mut self,
         position: usize,
         question: Question,
@@ -361,9 +392,7 @@ impl Links {
             (Scope::All, all),
         ];
         for (scope, line) in lines {
-            let has_evidence =
-                line.as_ref().is_some_and(|tests| !tests.evidence[question as usize].is_idle());
-            if bad.is_some() || has_evidence {
+            if bad.is_some() || has_evidence(line, question) {
                 let tests = line.get_or_insert_default();
                 let scope =
                     if is_own_fault && scope != Scope::All { Scope::Explained } else { scope };
@@ -419,6 +448,11 @@ impl Tests {
             report(LinkChange { node, fault, bad: true });
         }
     }
+}
+
+#[inline]
+fn has_evidence(line: &Line, question: Question) -> bool {
+    line.as_ref().is_some_and(|tests| !tests.evidence[question as usize].is_idle())
 }
 
 /// The fault that a test has found.

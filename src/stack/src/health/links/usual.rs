@@ -7,6 +7,7 @@
 //! baseline. To accept such a delay, the caller resets it with [`DelayBaseline::forget`].
 
 use hms_machine::Duration;
+use smallvec::SmallVec;
 
 /// Number of differences from which the baseline is learned.
 const WINDOW: usize = 32;
@@ -43,12 +44,15 @@ const KEPT: usize = WINDOW + RENEWED;
 /// The recent differences between arrival and departure of one peer's heartbeats, without outliers.
 #[derive(Clone, Debug, Default)]
 pub(super) struct DelayBaseline {
-    /// Difference number k is at k % [`KEPT`].
-    differences: Vec<i64>,
+    /// Difference number k is at k % [`KEPT`], counted through the groups. On the heap, they would
+    /// cost each heartbeat of a large cluster one more page of memory.
+    differences: [[i64; RENEWED]; KEPT / RENEWED],
     learnt: usize,
     /// A difference between the low and the high quantile. A value close to it is no outlier, so
     /// the quantiles themselves are seldom needed.
     typical: i64,
+    /// The largest difference of each group of [`RENEWED`], which is all that a renewal reads.
+    maxima: [i64; KEPT / RENEWED],
 }
 
 impl DelayBaseline {
@@ -56,7 +60,9 @@ impl DelayBaseline {
     #[inline]
     pub(super) fn observe(&mut self, difference: i64, least: Least) -> Deviation {
         let shift = difference.saturating_sub(self.typical);
-        if self.learnt >= WINDOW_MIN && !(-nanos(least.early)..=nanos(least.late)).contains(&shift)
+        if self.learnt >= WINDOW_MIN
+            && !(-nanos(least.early)..=nanos(least.late)).contains(&shift)
+            && !self.is_within_reach(shift, least)
         {
             let deviation = self.judge(difference, least);
             if deviation != Deviation::None {
@@ -64,10 +70,11 @@ impl DelayBaseline {
             }
         }
 
-        if self.differences.is_empty() {
-            self.differences = vec![0; KEPT];
-        }
-        self.differences[self.learnt % KEPT] = difference;
+        let place = self.learnt % KEPT;
+        self.differences.as_flattened_mut()[place] = difference;
+        let largest = &mut self.maxima[place / RENEWED];
+        *largest =
+            if place.is_multiple_of(RENEWED) { difference } else { difference.max(*largest) };
         self.learnt += 1;
 
         if self.learnt == WINDOW_MIN
@@ -82,29 +89,46 @@ impl DelayBaseline {
     fn groups(&self) -> impl Iterator<Item = &[i64]> {
         let end = (self.learnt - self.learnt % RENEWED).max(WINDOW_MIN);
         let starts = (end.saturating_sub(WINDOW)..end).step_by(RENEWED);
-        starts.map(move |start| &self.differences[start % KEPT..][..RENEWED.min(end - start)])
+        starts
+            .map(move |start| &self.differences[start % KEPT / RENEWED][..RENEWED.min(end - start)])
     }
 
     /// There are as many groups as differences from the high quantile up, and each has more than
     /// lie below the low one. So the least of their maxima is between the two.
     #[inline(never)]
     fn renew(&mut self) {
-        let largest = |group: &[i64]| group.iter().fold(i64::MIN, |most, value| most.max(*value));
-        self.typical = if self.learnt >= WINDOW {
-            // Every group but the one that is overwritten next, in loops of fixed length.
-            let (groups, _) = self.differences.as_chunks::<RENEWED>();
-            let next = self.learnt % KEPT / RENEWED;
-            let others = groups.iter().enumerate().filter(|(index, _)| *index != next);
-            others.fold(i64::MAX, |least, (_, group)| least.min(largest(group)))
-        } else {
-            self.groups().map(largest).fold(i64::MAX, i64::min)
-        };
+        // The group that is overwritten next has left the window, or was never filled.
+        let next = self.learnt.div_ceil(RENEWED);
+        self.maxima[next % self.maxima.len()] = i64::MAX;
+        self.typical = self.maxima.iter().take(next).copied().fold(i64::MAX, i64::min);
+    }
+
+    /// Whether two counts prove that a difference which is `shift` above the typical one is no
+    /// outlier. That spares most sorting on a network whose delays vary by more than `least.late`.
+    #[inline(never)]
+    fn is_within_reach(&self, shift: i64, least: Least) -> bool {
+        let excess = shift.saturating_sub(nanos(least.late));
+        if excess <= 0 {
+            return false;
+        }
+
+        // If the median is at most the typical difference and the high quantile at least `high`,
+        // the limit for outliers is at least this difference.
+        let high = self.typical.saturating_add(excess / REACHES + 1);
+        let (mut all, mut up_to_typical, mut below_high) = (0, 0, 0);
+        for group in self.groups() {
+            all += group.len();
+            up_to_typical += group.iter().filter(|value| **value <= self.typical).count();
+            below_high += group.iter().filter(|value| **value < high).count();
+        }
+        up_to_typical > all / 2 && below_high <= all * 9 / 10
     }
 
     /// Compares a difference with the exact median and quantiles.
     #[cold]
     fn judge(&self, difference: i64, least: Least) -> Deviation {
-        let mut sorted: Vec<i64> = self.groups().flatten().copied().collect();
+        let mut sorted = SmallVec::<[i64; WINDOW]>::new();
+        self.groups().for_each(|group| sorted.extend_from_slice(group));
         sorted.sort_unstable();
         let median = sorted[sorted.len() / 2];
         let above = sorted[sorted.len() * 9 / 10].saturating_sub(median);
@@ -118,6 +142,13 @@ impl DelayBaseline {
         } else {
             Deviation::None
         }
+    }
+
+    /// Reads the place of the next difference, and returns a meaningless number.
+    #[inline]
+    pub(super) fn preload(&self) -> u64 {
+        let place = self.learnt % KEPT;
+        (self.differences.as_flattened()[place] ^ self.maxima[place / RENEWED]) as u64
     }
 
     pub(super) fn forget(&mut self) {

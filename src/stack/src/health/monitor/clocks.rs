@@ -61,6 +61,7 @@ impl Clocks {
 
     /// Takes a message that was sent at `sent` by its sender's wall clock; `wall` and `now` are
     /// this node's clocks.
+    #[inline]
     pub(crate) fn handle_timestamp(
         &mut self,
         from: NodeId,
@@ -71,10 +72,16 @@ impl Clocks {
         let ahead = |one: Instant, other: Instant| {
             i64::try_from(one.saturating_since(other).as_nanos()).unwrap_or(i64::MAX)
         };
-        self.samples.insert(
-            from,
-            ClockSample { difference: ahead(wall, sent) - ahead(sent, wall), at: now, new: true },
-        );
+        let difference = ahead(wall, sent) - ahead(sent, wall);
+        let sample = || ClockSample { difference, at: now, new: true };
+        let place = self.samples.get_or_insert_with(from, sample);
+        *place = sample();
+    }
+
+    /// Reads the sample of a node, and returns a meaningless number.
+    #[inline]
+    pub(crate) fn preload(&self, node: NodeId) -> u64 {
+        self.samples.get(&node).map_or(0, |sample| u64::from(sample.new))
     }
 
     /// Removes the samples of a failed node. Returns whether its clock was reported as off.

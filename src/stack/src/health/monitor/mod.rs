@@ -375,11 +375,23 @@ impl HealthChecks {
 
     /// Takes the sending time of a message by its sender's clock. Messages from other zones are
     /// ignored, because their longer delay is unknown.
+    #[inline]
     pub(crate) fn handle_timestamp<M>(&mut self, from: NodeId, sent: Instant, cx: &Context<'_, M>) {
-        let zone = |node: NodeId| self.reporter.directory.nodes[node.index()].zone;
-        if self.is_enabled() && zone(from) == zone(self.node) {
+        if self.compares_clock_of(from) {
             self.clocks.handle_timestamp(from, sent, cx.wall, cx.now);
         }
+    }
+
+    #[inline]
+    fn compares_clock_of(&self, node: NodeId) -> bool {
+        let zone = |node: NodeId| self.reporter.directory.nodes[node.index()].zone;
+        self.is_enabled() && zone(node) == zone(self.node)
+    }
+
+    /// Reads what [`HealthChecks::handle_timestamp`] will, and returns a meaningless number.
+    #[inline]
+    pub(crate) fn preload(&self, from: NodeId) -> u64 {
+        if self.compares_clock_of(from) { self.clocks.preload(from) } else { 0 }
     }
 
     /// Another node is suspected, or is trusted again.

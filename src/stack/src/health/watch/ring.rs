@@ -61,7 +61,14 @@ impl Ring {
 
     /// The number of hosts between a host and this one.
     pub(super) fn distance(self, peer: NodeId) -> usize {
-        ((self.id + self.nodes - 1 - peer.0) % self.nodes) as usize
+        self.wrap(self.id + self.nodes - 1 - peer.0) as usize
+    }
+
+    /// A number modulo that of the hosts. Nearly all are below twice that, and need no division.
+    #[inline]
+    fn wrap(self, number: u32) -> u32 {
+        let once = if number < self.nodes { number } else { number - self.nodes };
+        if once < self.nodes { once } else { once % self.nodes }
     }
 
     /// The positions of the other hosts, which send no heartbeats to this node.
@@ -78,7 +85,7 @@ impl Ring {
 
     /// The nodes and ingress nodes that monitor this node.
     pub(super) fn monitors(self) -> impl Iterator<Item = NodeId> {
-        let followers = (1..=self.monitors).map(move |step| NodeId((self.id + step) % self.nodes));
+        let followers = (1..=self.monitors).map(move |step| NodeId(self.wrap(self.id + step)));
         followers.chain((self.nodes..self.nodes + self.ingress_nodes).map(NodeId))
     }
 }

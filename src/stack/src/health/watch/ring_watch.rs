@@ -104,6 +104,18 @@ impl RingWatch {
         }
     }
 
+    /// The incarnation in the newest heartbeat of a host.
+    #[inline]
+    pub(crate) fn incarnation_of(&self, host: NodeId) -> Option<u64> {
+        Some(self.detector.newest(self.ring.position(host)?)?.0)
+    }
+
+    /// What keeps the state of a host, and its position there; `None` if it is not monitored.
+    #[inline]
+    pub(crate) fn keepers_of(&self, host: NodeId) -> Option<(&Detector, Option<&Links>, usize)> {
+        Some((&self.detector, self.links.as_deref(), self.ring.position(host)?))
+    }
+
     pub(super) fn is_overdue(&self, host: NodeId, now: Instant) -> bool {
         let RingWatch { ring, detector, links: Some(links), .. } = self else { return false };
         let Some(position) = ring.position(host) else { return false };
@@ -214,7 +226,9 @@ impl RingWatch {
 
             // This node also pings the hosts whose own monitors have failed.
             let suspects = |position| self.detector.suspects(position);
-            if self.succession.is_some() || Succession::is_needed(self.ring, suspects) {
+            let is_needed =
+                self.detector.suspects_any() && Succession::is_needed(self.ring, suspects);
+            if self.succession.is_some() || is_needed {
                 let round =
                     self.succession.get_or_insert_with(|| Box::new(Succession::new(health)));
                 for node in round.next_round(self.ring, peers, suspects, &mut news) {
