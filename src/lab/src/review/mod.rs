@@ -35,6 +35,7 @@ mod routes;
 mod tests;
 mod unlisted;
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -45,7 +46,7 @@ use hms_machine::format::counted;
 use hms_machine::sort::SharedSort;
 use hms_machine::sorted::SortedSet;
 use hms_study::cache::Cache;
-use hms_study::outcomes::{Examination, Grid, Reach, Table, Touch, note_on_missing_episodes};
+use hms_study::outcomes::{Examination, Grid, Reach, Size, Table, Touch, note_on_missing_episodes};
 pub use hms_study::outcomes::{Fault, Figure};
 use hms_study::remedies::{advice_on_probes, note_on_placement};
 use hms_study::trials::Step;
@@ -106,8 +107,8 @@ pub enum Event {
 }
 
 impl Event {
-    fn planned(grid: &Grid<'_>, (screened, whole): (usize, usize)) -> Event {
-        Event::Planned { trials: screened + whole, time: grid.time_of(screened, whole) }
+    fn planned(grid: &Grid<'_>, runs: BTreeMap<Size, usize>) -> Event {
+        Event::Planned { trials: runs.values().sum(), time: grid.time_of(&runs) }
     }
 }
 

@@ -1,6 +1,7 @@
 //! The risks of today's settings: the worst sites, each with the setting that helps most when it is
 //! tried on the same cases.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
@@ -8,7 +9,7 @@ use hms_inputs::Inputs;
 use hms_interop::repository::origins::Origins;
 use hms_interop::source::Place;
 use hms_machine::sort::SharedSort;
-use hms_study::outcomes::{Fault, Figure, Grid, Severity, Side, Suspicion, ranked};
+use hms_study::outcomes::{Fault, Figure, Grid, Severity, Side, Size, Suspicion, ranked};
 use hms_study::remedies::{Remedy, has_fixed_replicas, usual};
 use hms_trial::settings::Scope;
 
@@ -52,14 +53,16 @@ pub(super) struct Map<'g, 'a> {
 }
 
 impl Map<'_, '_> {
-    /// About how many trials it takes: at the size of the screening, and at full size.
-    pub(super) fn expected_runs(&self) -> (usize, usize) {
+    /// About how many trials of each size it takes.
+    pub(super) fn expected_runs(&self) -> BTreeMap<Size, usize> {
         // A rough allowance for the closer looks and the further cases of the whole system.
         const FURTHER_TRIALS: usize = 80;
         let screened = CASES_FIRST * self.grid.sites.len() + FURTHER_TRIALS;
+        let mut runs = BTreeMap::from([(self.grid.screening(), screened)]);
+
         // Each finding tries about eight remedies.
-        let at_full_size = FINDINGS.len() * CASES * (2 + CASES_TRIED);
-        (screened, at_full_size)
+        *runs.entry(Size::Whole).or_default() += FINDINGS.len() * CASES * (2 + CASES_TRIED);
+        runs
     }
 
     pub(super) fn make(mut self, lock: &Lock) -> Result<(Vec<Cell>, Vec<Finding>), Error> {

@@ -99,7 +99,7 @@ impl SearchPlan {
             Share::Gate => GATE_ROUNDS_MAX * self.gate_round(),
             Share::Verdict => {
                 // A condition whose result is open runs more seeds, and so do single cases of harm.
-                let longest = self.in_all_conditions(seeds.held_out_max, seeds.held_out_min);
+                let longest = self.in_all_conditions(seeds.held_out_max, seeds.held_out_watched);
                 2 * longest as u64 + SINGLE_CASE_TRIALS_MAX + self.reduction_trials()
             }
             Share::Choice | Share::Explanation => LEEWAY * self.expected_in(share),
@@ -131,7 +131,12 @@ impl SearchPlan {
                     let contenders = campaign.presets.len() + self.objectives().len() - 1;
                     trials += contenders * self.scenarios().len() * seeds.held_out_min;
                 }
-                [0, 0, trials as u64]
+                if !self.sizes.are_scaled() {
+                    return [0, 0, trials as u64];
+                }
+
+                let watched = seeds.held_out_watched - seeds.held_out_min;
+                [0, 2 * (watched + seeds.held_out_higher_load), trials].map(|trials| trials as u64)
             }
             Share::Explanation => {
                 let curves = CURVE_POINTS * seeds.of_curves().len() * self.scenarios().len();

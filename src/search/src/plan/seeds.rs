@@ -40,10 +40,14 @@ const VALIDATION_EPISODES: usize = 27;
 const SENSITIVITY_EPISODES: usize = 9;
 /// The most seeds of the curves of a winner's changes.
 const CURVE_SEEDS_MAX: usize = 30;
-/// After a search on a scaled model: the fewest held-out seeds without and with episodes, and the
-/// factor by which they may grow.
+/// After a search on a scaled model: the fewest held-out seeds without episodes, and with them,
+/// which is one of each kind.
 pub(crate) const CASES_MIN: usize = 12;
-const EPISODES_MIN: usize = 36;
+const EPISODES_MIN: usize = 15;
+/// The held-out episodes in which a winner on a scaled model may show harm. Those that the verdict
+/// does not need for its test run at the size of the choice.
+const EPISODES_WATCHED: usize = 36;
+/// The factor by which the cases of a verdict may grow.
 const CASES_GROWTH_MAX: usize = 4;
 /// The held-out seeds of each other condition after a search on a scaled model. Few are enough,
 /// since one run at full size has as many requests as many small ones.
@@ -92,6 +96,8 @@ pub(crate) struct Seeds {
     pub(crate) held_out_min: usize,
     pub(crate) held_out_max: usize,
     pub(crate) held_out_others: usize,
+    /// The fewest held-out seeds that run at any size.
+    pub(crate) held_out_watched: usize,
     /// How many held-out seeds run the higher load at the size of the choice.
     pub(crate) held_out_higher_load: usize,
     /// How many seeds each fault of the stress test runs at first.
@@ -148,8 +154,10 @@ impl Seeds {
             (true, false) => CASES_MIN,
             (true, true) => EPISODES_MIN,
         };
+        let held_out_watched =
+            if is_scaled && shape.has_episodes { EPISODES_WATCHED } else { held_out_min };
         let held_out_max = match (is_scaled, shape.has_episodes) {
-            (true, _) => CASES_GROWTH_MAX * held_out_min,
+            (true, _) => CASES_GROWTH_MAX * held_out_watched,
             // A change may help in one kind of episode only, of which a small verdict has too few.
             (false, true) => CASES_GROWTH_MAX.max(scale) * settings.held_out as usize,
             (false, false) => held_out,
@@ -168,6 +176,7 @@ impl Seeds {
                 .min(scale * VALIDATION_OTHERS_MAX),
             held_out_min,
             held_out_max,
+            held_out_watched,
             held_out_others: if is_scaled { SCALED_OTHERS } else { others },
             held_out_higher_load: if is_scaled { CASES_MIN } else { others },
             stress: others.min(HELD_OUT_OTHERS),

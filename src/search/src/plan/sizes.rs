@@ -4,11 +4,11 @@
 //! |---|---|
 //! | generations (2,000 trials), stress test, `Find out`, weak points | A *scaled model* with as few as 20 requests a second and about the same utilization: requests and timeouts take longer, and there are fewer workers. |
 //! | the choice, the shares of the gain, the tests of the gate, the figures of a front | Up to five times that load. Counts and limits are tried at other values, since they scale badly. |
-//! | the verdict, and collapses that a scaled model has shown | Full size: 36 to 144 episodes, or 12 to 48 seeds of your own faults, and two seeds of each other condition. |
+//! | the verdict, and collapses that a scaled model has shown | Full size: 15 to 144 episodes, or 12 to 48 seeds of your own faults, and two seeds of each other condition. |
 //!
 //! The gain in the choice decides how many cases the verdict gets; the time estimate assumes the
-//! fewest, and can be a third too low even then. `--minutes` may lower them to 12. Fewer cases find
-//! less of the rare harm.
+//! fewest. `--minutes` may lower them to 12. At least 36 held-out episodes are watched for harm:
+//! those that the verdict leaves run at the size of the choice.
 
 use hms_inputs::Inputs;
 use hms_study::outcomes::Size;

@@ -4,6 +4,7 @@
 //! The winner was selected for its results on the search and validation seeds, so these overstate
 //! its gain (the winner's curse). The held-out seeds had no part in that choice.
 
+use hms_machine::Seed;
 use hms_study::outcomes::Stopped;
 use hms_study::outcomes::difference::pairs_for_power;
 
@@ -87,9 +88,11 @@ impl Run<'_> {
         // The result needs the share of each change, and the rest of the budget may go to the verdict.
         self.gainful_cases()?;
         let count = self.cases_needed(&self.winner().clone(), &self.scoring_of_gains());
-        let seeds = plan.seeds.held_out(self.winner(), self.effort.earlier_verdicts, count);
-        let sample = Sample::new(&seeds, &seeds[..plan.seeds.held_out_others]);
-        self.run_held_out(sample)?;
+        let watched = count.max(plan.seeds.held_out_watched);
+        let all = plan.seeds.held_out(self.winner(), self.effort.earlier_verdicts, watched);
+        let (seeds, further) = all.split_at(count);
+        let sample = Sample::new(seeds, &seeds[..plan.seeds.held_out_others]);
+        self.run_held_out(sample, further)?;
 
         let hearing = Hearing {
             table: self.trials.table,
@@ -139,14 +142,15 @@ impl Run<'_> {
     }
 
     /// Runs the trials of the verdict in one batch, since each batch takes as long as its longest
-    /// trial.
-    fn run_held_out(&mut self, sample: Sample<'_>) -> Result<(), Stopped> {
+    /// trial. The `further` seeds only look for harm.
+    fn run_held_out(&mut self, sample: Sample<'_>, further: &[Seed]) -> Result<(), Stopped> {
         let winner = &[self.winner().clone()];
 
         // The verdict may have few cases at the higher load. So more of them run at the cheaper
         // size of the choice, to find collapses.
         let more = &sample.scenario[..self.plan.seeds.held_out_higher_load];
-        self.trials.run(winner, &[(Condition::HigherLoad, more)])?;
+        self.trials
+            .run(winner, &[(Condition::HigherLoad, more), (Condition::Scenario, further)])?;
 
         self.trials.at(self.plan.sizes.verdict, |trials| trials.run(winner, &sample.batches()))
     }

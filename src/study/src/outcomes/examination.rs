@@ -6,7 +6,7 @@
 //! most 5 % of the examinations, however many sites there are. Only harm that needs no test
 //! comes on top: a new collapse, or a first duplicate write.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::cases::Judged;
 use super::difference::{LEVEL, p_above};
@@ -91,7 +91,7 @@ pub struct Examination<'g, 'a> {
     first_cases: Vec<(usize, usize)>,
     /// Those of the whole system and of the changed services.
     near: Vec<usize>,
-    /// Says which services get faults, if the change touches others too.
+    /// Says which services get faults or are simulated, if not all.
     pub note_on_sample: Option<String>,
 }
 
@@ -107,21 +107,21 @@ impl<'g, 'a> Examination<'g, 'a> {
         self.first_cases.iter().map(|(site, _)| *site).collect()
     }
 
-    /// About how many trials it takes if one suspicion needs a test, as multiples of a short run:
-    /// at the size of the screening, and at full size.
-    pub fn expected_runs(&self) -> (usize, usize) {
-        let mut screened: usize = CLOSER_LOOKS.iter().map(|look| look.sites * look.cases / 2).sum();
-        let mut whole = 2 * LOOKS[0].cases;
+    /// About how many trials of each size it takes if one suspicion needs a test, as multiples of a
+    /// short run.
+    pub fn expected_runs(&self) -> BTreeMap<Size, usize> {
+        let mut runs = BTreeMap::new();
         for &(site, cases) in &self.first_cases {
             let site = &self.grid.sites[site];
-            let runs = if site.is_long { 4 * cases } else { cases };
-            if site.size == Size::Whole {
-                whole += runs;
-            } else {
-                screened += runs;
-            }
+            *runs.entry(site.size).or_default() += 2 * if site.is_long { 4 * cases } else { cases };
         }
-        (2 * screened, 2 * whole)
+
+        let closer: usize = CLOSER_LOOKS.iter().map(|look| look.sites * look.cases).sum();
+        if let Some(commonest) = runs.values_mut().max() {
+            *commonest += closer;
+        }
+        *runs.entry(self.grid.judging).or_default() += 4 * LOOKS[0].cases;
+        runs
     }
 
     /// The suspicions that are significant, or else those that are still open. Open ones of harm are

@@ -368,23 +368,26 @@ impl<'a> Grid<'a> {
         entries.map(|entry| scenario.services[entry.index()].name.as_str()).collect()
     }
 
-    /// About how long so many short runs take on this machine: some at the size of the screening,
-    /// and some at full size. `None` if the model is so small that they take seconds.
-    pub fn time_of(&self, screened: usize, whole: usize) -> Option<std::time::Duration> {
-        let size = self.screening;
-        let in_whole_runs = whole as f64 + screened as f64 / f64::from(size.divisor());
+    /// The size at which a site begins.
+    pub fn screening(&self) -> Size {
+        self.screening
+    }
+
+    /// About how long so many short runs of each size take on this machine. `None` if the model is
+    /// so small that they take seconds.
+    pub fn time_of(&self, runs: &BTreeMap<Size, usize>) -> Option<std::time::Duration> {
+        let total = |each: &dyn Fn(Size) -> f64| -> f64 {
+            runs.iter().map(|(size, count)| *count as f64 * each(*size)).sum()
+        };
+        let in_whole_runs = total(&|size| 1.0 / f64::from(size.divisor()));
         if estimate(&self.model).events * in_whole_runs < EVENTS_TIMED_MIN {
             return None;
         }
-        let of_whole = Size::Whole.seconds_of_run(&self.model);
-        let of_screened =
-            if size == Size::Whole { of_whole } else { size.seconds_of_run(&self.model) };
+
+        let seconds = total(&|size| size.seconds_of_run(&self.model));
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        let seconds = screened as f64 * of_screened + whole as f64 * of_whole;
-        std::time::Duration::try_from_secs_f64(
-            seconds / cores.min(self.table.runner().threads()) as f64,
-        )
-        .ok()
+        let workers = cores.min(self.table.runner().threads());
+        std::time::Duration::try_from_secs_f64(seconds / workers as f64).ok()
     }
 
     /// The position of a site; `None` if the grid lacks it.

@@ -37,6 +37,8 @@ const OTHER_SERVICES_MAX: usize = 10;
 /// A fault is screened on its cone if that has at most this share of the services. A larger one
 /// saves too little to be worth what it leaves out.
 const CONE_SHARE_MAX: f64 = 0.7;
+const NOTE_ON_CONES: &str = "A fault was first tried on only the services that it can reach, and \
+                             on all if the change looked worse there.";
 /// Only the longer stalls punish a timeout or a limit, so two cases would often miss that. So many
 /// services get as many stalls as the whole system gets cases.
 const STALLING_MAX: usize = 4;
@@ -64,7 +66,7 @@ pub(super) struct Choice {
     pub(super) first_cases: Vec<(usize, usize)>,
     /// The likely faults of the whole system and of the changed services.
     pub(super) near: Vec<usize>,
-    /// Says which services have got faults, if the change touches others too.
+    /// Says which services have got faults or were simulated, if not all.
     pub(super) note_on_sample: Option<String>,
 }
 
@@ -295,18 +297,15 @@ impl<'g, 'a> Chooser<'g, 'a> {
         }
     }
 
-    /// In a system of many services, lets each fault of a service be screened on its cone.
+    /// In a system of many services or requests, lets each fault of a service be screened on its cone.
     fn screen_on_cones(&mut self) {
         let scenario = Arc::clone(self.grid.model.scenario());
         let position = |name: &String| {
             let position = scenario.services.iter().position(|service| service.name == *name);
             ServiceId::from_index(position.expect("sites are at services of the model"))
         };
-        let Some(busiest) =
-            self.changed.first().filter(|_| scenario.services.len() > SERVICES_SAMPLED)
-        else {
-            return;
-        };
+        let is_large = self.grid.is_large() || scenario.services.len() > SERVICES_SAMPLED;
+        let Some(busiest) = self.changed.first().filter(|_| is_large) else { return };
 
         let divisor = self.grid.screening.divisor();
         let mut sizes = BTreeMap::new();
@@ -323,6 +322,12 @@ impl<'g, 'a> Chooser<'g, 'a> {
                 is_small.then_some(Size::Cone { divisor, fault: fault.0, changed: changed.0 })
             });
             site.size = size.unwrap_or(site.size);
+        }
+
+        if sizes.values().any(Option::is_some) {
+            let sample = self.choice.note_on_sample.take().into_iter();
+            self.choice.note_on_sample =
+                Some(Vec::from_iter(sample.chain([NOTE_ON_CONES.to_owned()])).join(" "));
         }
     }
 
