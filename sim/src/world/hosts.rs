@@ -27,28 +27,36 @@ pub const CLOCK: Purpose = Purpose::named("host/clock");
 
 /// The state of a node in the world.
 #[derive(Clone)]
+#[repr(C)] // What every message reads comes first, to share lines of the cache.
 pub(crate) struct Node<M: Machine> {
-    pub(super) machine: Option<M>,
-    pub(super) clock: Clock,
-    /// Drift of the quartz itself, parts per billion; faults add to it.
-    pub(super) own_drift: i64,
-    pub(super) random: NodeRandom,
+    /// `None` for an ingress node: clients' side of the world costs nothing and does not fail.
+    pub(super) host: Option<Box<Host>>,
     /// The machine's deadline for which the timer stands, in its own time.
     pub(super) deadline: Option<Instant>,
     /// A timeout waits for the processor.
     pub(super) waking: bool,
+    pub(super) clock: Clock,
+    pub(super) machine: Option<M>,
+
+    /// Drift of the quartz itself, parts per billion; faults add to it.
+    pub(super) own_drift: i64,
+    pub(super) random: NodeRandom,
     pub(super) timeout_timer: TimerId,
     /// Peers that this node reports as suspected.
     pub(super) suspicions: u32,
-    /// `None` for an ingress node: clients' side of the world costs nothing and does not fail.
-    pub(super) host: Option<Box<Host>>,
 }
 
 /// The parts that a host has and an ingress node does not.
 #[derive(Clone)]
+#[repr(C, align(64))] // What every message reads comes first, to share lines of the cache.
 pub(crate) struct Host {
-    pub(super) cpu: Cpu<Task>,
+    /// CPU time of one input of the stack.
+    pub(super) stack_cpu: Duration,
+    /// The same at the host's nominal speed.
+    pub(super) stack_cpu_nominal: Duration,
     pub(super) cpu_timer: TimerId,
+    pub(super) cpu: Cpu<Task>,
+
     pub(super) disk: Disk<DiskTag>,
     pub(super) disk_timer: TimerId,
     pub(super) memory: Memory,
@@ -60,10 +68,6 @@ pub(crate) struct Host {
     pub(super) instances: Vec<InstanceId>,
     /// States of agents that run elsewhere.
     pub(super) state_replicas: SortedMap<AgentId, StateReplica>,
-    /// CPU time of one input of the stack.
-    pub(super) stack_cpu: Duration,
-    /// The same at the host's nominal speed.
-    pub(super) stack_cpu_nominal: Duration,
     /// Time that the stack spent on calls, to be charged with the next request that is worked on
     /// here.
     pub(super) stack_debt: Duration,

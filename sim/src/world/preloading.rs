@@ -35,9 +35,11 @@ impl<M: Machine> World<M> {
     ) {
         let mut machines = SmallVec::<[&M; RECEIVERS_MAX]>::new();
         let mut hosts = SmallVec::<[_; RECEIVERS_MAX]>::new();
+        let mut read = 0;
         for effect in effects.iter().take(RECEIVERS_MAX) {
             if let Effect::Send { to, .. } = effect {
                 let node = &self.nodes[to.index()];
+                read ^= node.clock.drift() as u64;
                 if let Some(machine) = &node.machine {
                     machines.push(machine);
                 }
@@ -47,7 +49,6 @@ impl<M: Machine> World<M> {
             }
         }
 
-        let mut read = 0;
         for host in &hosts {
             read ^= host.stack_cpu.as_nanos() ^ host.cpu.preload();
             read ^= u64::from(kernel.timer_deadline(host.cpu_timer).is_some());

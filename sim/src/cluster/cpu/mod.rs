@@ -35,26 +35,28 @@ const NEVER: u64 = u64::MAX;
 
 /// The cores of one host; `T` says what the caller does when a task is done.
 #[derive(Clone, Debug)]
+#[repr(C)] // What every task reads comes first, to share lines of the cache.
 pub struct Cpu<T> {
-    cores: usize,
-    speed: f64,
-    /// What faults leave of the speed.
-    share: f64,
-    quantum: u64,
     rate: Rate,
+    used: TimeUsed,
+    paused_at: Option<u64>,
+    /// At most `cores`, in no order.
+    running: Vec<Running<T>>,
+    /// Done, and not yet taken by the caller.
+    finished: VecDeque<T>,
     /// The latest instant that was handed in.
     now: u64,
     /// When a running task ends or, if another task waits, its slice does; `NEVER` during a pause.
     next: u64,
-    paused_at: Option<u64>,
     next_sequence: u64,
-    /// At most `cores`, in no order.
-    running: Vec<Running<T>>,
+    cores: usize,
     /// Not empty only when every core is occupied.
     waiting: VecDeque<Task<T>>,
-    /// Done, and not yet taken by the caller.
-    finished: VecDeque<T>,
-    used: TimeUsed,
+
+    speed: f64,
+    /// What faults leave of the speed.
+    share: f64,
+    quantum: u64,
 }
 
 #[derive(Clone, Debug)]
@@ -282,8 +284,7 @@ impl<T> Cpu<T> {
     /// Reads what a new task will need, and returns a meaningless number.
     #[inline]
     pub(crate) fn preload(&self) -> u64 {
-        let tasks = self.running.len() ^ self.waiting.len() ^ self.finished.len() ^ self.cores;
-        tasks as u64 ^ self.next ^ self.next_sequence ^ self.used.stack.as_nanos()
+        (self.running.len() ^ self.waiting.len()) as u64
     }
 
     /// Puts a task on a free core; says when it will be done.

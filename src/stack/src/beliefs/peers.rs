@@ -27,9 +27,13 @@ pub struct Count {
 
 /// Beliefs about all other nodes and their agents.
 #[derive(Clone, Debug)]
+#[repr(C)] // What every heartbeat reads comes first, to share lines of the cache.
 pub(crate) struct Peers {
-    directory: Arc<Directory>,
     nodes: Vec<Peer>,
+    /// Stateless agents that were moved, and the old hosts that still report them as ready.
+    old_hosts: VecMap<AgentId, NodeId>,
+
+    directory: Arc<Directory>,
     /// Latest known incarnations. Most nodes never send messages to this one, or do not report
     /// their incarnation.
     lives: VecMap<NodeId, u64>,
@@ -41,8 +45,6 @@ pub(crate) struct Peers {
     zones: Vec<Count>,
     /// Agents that work, but that callers on several nodes have given up for now.
     avoided: SortedSet<AgentId>,
-    /// Stateless agents that were moved, and the old hosts that still report them as ready.
-    old_hosts: VecMap<AgentId, NodeId>,
     /// Agents whose hung processes are kept, and where.
     hung: VecMap<AgentId, NodeId>,
     crashes: VecMap<AgentId, Instant>,
@@ -313,6 +315,11 @@ impl Peers {
         for agent in hung {
             self.hung.insert(*agent, host);
         }
+    }
+
+    /// Whether any host keeps a hung process.
+    pub(crate) fn knows_of_hangs(&self) -> bool {
+        self.hung.len() > 0
     }
 
     /// The host that keeps the hung process of an agent, unless the agent is ready.

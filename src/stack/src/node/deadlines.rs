@@ -57,6 +57,8 @@ pub(super) struct Deadlines {
     /// Whether no component is on that looks at every input: metrics, changes of configuration and
     /// injected faults of the stack.
     pub(super) has_no_observer: bool,
+    /// See [`Node::is_calm`].
+    pub(super) is_calm: bool,
 }
 
 impl Deadlines {
@@ -119,6 +121,7 @@ impl Node {
                 && self.changes.is_none()
                 && self.measured.is_none()
                 && !self.configuration.metrics.enabled,
+            is_calm: self.is_calm(),
         }
     }
 }

@@ -20,7 +20,15 @@ impl Node {
         let is_known_life = watch.incarnation_of(from) == Some(beat.incarnation);
         let script = self.configuration.script_for(Decision::Suspect);
         let Some(news) = watch.handle_heartbeat(from, beat, script, cx) else { return };
-        self.health_checks.handle_timestamp(from, beat.sent, cx);
+        self.health_checks.handle_timestamp(from, beat.sent, &self.directory, cx);
+
+        // Nearly all heartbeats bring nothing new, and should touch little of a node's memory.
+        let is_as_expected = news.is_empty() && lost == 0 && is_known_life;
+        if self.deadlines.is_calm && is_as_expected && !beat.reports_trouble() {
+            self.deadlines.watch = Earliest::of(self.watch.deadline());
+            self.peers.record_status(from, &beat.ready, beat.degraded, &self.assignments);
+            return self.compare_moves(from, beat.moves, cx);
+        }
 
         let is_routine = news.is_empty() && !self.recovery.waits();
         if !is_routine {
@@ -40,11 +48,22 @@ impl Node {
         // Heartbeats are frequent, so a routine one updates only the detector's deadline.
         if is_routine {
             self.deadlines.watch = Earliest::of(self.watch.deadline());
+            self.deadlines.is_calm = self.is_calm();
         } else {
             self.start_waiting(cx);
             self.update_deadlines();
         }
         self.compare_moves(from, beat.moves, cx);
+    }
+
+    /// Whether there is nothing that a usual heartbeat could end: no start that waits, no failed
+    /// link and no hang. An impaired node handles several inputs at once, so it is never calm.
+    #[inline]
+    pub(super) fn is_calm(&self) -> bool {
+        !self.recovery.waits()
+            && !self.peers.failed_links.avoids_any()
+            && !self.peers.knows_of_hangs()
+            && self.impairment.is_none()
     }
 
     /// Sends a message, or handles it at once if it is for this node.
@@ -61,7 +80,7 @@ impl Node {
         match message {
             StackMessage::Heartbeat(beat) => self.on_heartbeat(from, &beat, cx),
             StackMessage::Swim { sent, message } => {
-                self.health_checks.handle_timestamp(from, sent, cx);
+                self.health_checks.handle_timestamp(from, sent, &self.directory, cx);
                 let Watch::Swim(_, gossip) = &mut self.watch else { return };
                 let news = gossip.handle_message(from, &message, cx);
                 self.handle_detector_news(news, cx);

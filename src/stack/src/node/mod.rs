@@ -101,16 +101,24 @@ type Cx<'a> = Context<'a, StackMessage>;
 
 /// The stack of one node.
 #[derive(Clone, Debug)]
+#[repr(C)] // What every heartbeat reads comes first, to share lines of the cache.
 pub struct Node {
+    /// When the recovery is due next, as of its last decision. It is stored because finding it out
+    /// means looking at every agent.
+    recovery_at: Option<Instant>,
+    deadlines: Deadlines,
+    /// Counts the inputs, so that the deadlines are checked after some of them.
+    inputs: u32,
     id: NodeId,
     /// Shared by all nodes of a run.
     configuration: Arc<Configuration>,
     directory: Arc<Directory>,
-    life: Life,
+    assignments: Assignments,
     watch: Watch,
     peers: Peers,
-    assignments: Assignments,
     health_checks: HealthChecks,
+
+    life: Life,
     /// `None` while metrics are off.
     measured: Option<Box<metrics::Measured>>,
     /// `None` unless a fault of the stack is injected.
@@ -129,18 +137,12 @@ pub struct Node {
     /// `None` while endpoints are off.
     endpoints: Option<Box<Endpoints>>,
     check_responder: CheckResponder,
-    /// When the recovery is due next, as of its last decision. It is stored because finding it out
-    /// means looking at every agent.
-    recovery_at: Option<Instant>,
     /// The status that this node reported last.
     last_statement: Statement,
     hand_overs: HandOvers,
     /// When the cluster is next compared with what the operator wants.
     reconcile_at: Option<Instant>,
     scaling: Scaling,
-    deadlines: Deadlines,
-    /// Counts the inputs, so that the deadlines are checked after some of them.
-    inputs: u32,
 }
 
 impl Machine for Node {

@@ -34,7 +34,7 @@ impl Node {
         links().for_each(|(links, position)| read ^= links.preload_peer(position));
         detectors().for_each(|(detector, position)| read ^= detector.preload_samples(position));
         links().for_each(|(links, position)| read ^= links.preload_samples(position));
-        receivers.iter().for_each(|node| read ^= node.health_checks.preload(from));
+        receivers.iter().for_each(|node| read ^= node.health_checks.preload(from, &node.directory));
         receivers.iter().for_each(|node| read ^= u64::from(node.peers.suspects(from)));
         black_box(read);
     }

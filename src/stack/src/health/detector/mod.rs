@@ -47,16 +47,20 @@ use crate::health::HealthConfiguration;
 
 /// Beliefs about a fixed list of peers.
 #[derive(Clone, Debug)]
+#[repr(C)] // What every heartbeat reads comes first, to share lines of the cache.
 pub struct Detector {
-    configuration: HealthConfiguration,
+    peers: Vec<Peer>,
+    /// The configured period.
+    period: Duration,
     /// For peers with the configured period.
     rule: Rule,
-    guard: Option<Guard>,
-    peers: Vec<Peer>,
-    /// The number of them that are suspected.
-    suspected: usize,
     /// No peer can become suspected before this.
     look_at: Instant,
+
+    configuration: HealthConfiguration,
+    guard: Option<Guard>,
+    /// The number of them that are suspected.
+    suspected: usize,
     /// What a script keeps for each peer; empty without one.
     script_states: Vec<hms_script::State>,
 }
@@ -82,23 +86,25 @@ pub struct Heartbeat {
 }
 
 #[derive(Clone, Debug)]
+#[repr(C, align(64))] // What every heartbeat reads comes first, to share lines of the cache.
 struct Peer {
+    window: Window,
     /// Incarnation and sequence of the newest heartbeat.
     newest: Option<(u64, u64)>,
     last_heartbeat: Instant,
     /// When the peer is suspected if it stays silent.
     suspect_at: Instant,
+    /// The period that it has announced last.
+    period: Duration,
     suspected: bool,
     /// Whether this silence was already excused by a pause of our own.
     excused: bool,
+    /// Whether another rule has filled the window.
+    is_outdated: bool,
+
     /// Arrival and sequence of the first heartbeat of this life: the zero from which `chen`
     /// measures.
     origin: (Instant, u64),
-    window: Window,
-    /// The period that it has announced last.
-    period: Duration,
-    /// Whether another rule has filled the window.
-    is_outdated: bool,
 }
 
 impl Guard {
@@ -149,6 +155,7 @@ impl Detector {
         Detector {
             configuration: *configuration,
             rule,
+            period: configuration.heartbeat,
             guard: Guard::new(configuration),
             look_at: if peers > 0 { peer.suspect_at } else { Instant::MAX },
             peers: vec![peer; peers],
@@ -164,6 +171,7 @@ impl Detector {
             return;
         }
         self.rule = Rule::new(new);
+        self.period = new.heartbeat;
         self.guard = Guard::new(new);
 
         let learns_anew = (old.detector, old.window) != (new.detector, new.window);
@@ -198,8 +206,7 @@ impl Detector {
     #[inline]
     fn own_rule(&self, position: usize) -> Option<Rule> {
         let period = self.period(position);
-        (period != self.configuration.heartbeat)
-            .then(|| Rule::for_period(&self.configuration, period))
+        (period != self.period).then(|| Rule::for_period(&self.configuration, period))
     }
 
     /// Learns from a heartbeat of the peer at `position`, and sets that peer's next deadline.
@@ -313,9 +320,8 @@ impl Detector {
     /// Reads what is kept of the peer at `position`, and returns a meaningless number.
     #[inline]
     pub(crate) fn preload_peer(&self, position: usize) -> u64 {
-        let Peer { newest, last_heartbeat, suspected, window, .. } = &self.peers[position];
-        let flags = u64::from(newest.is_some()) ^ u64::from(*suspected);
-        flags ^ last_heartbeat.as_nanos() ^ window.preload_sums()
+        let Peer { last_heartbeat, window, .. } = &self.peers[position];
+        last_heartbeat.as_nanos() ^ window.preload_sums() ^ self.look_at.as_nanos()
     }
 
     /// The same for the place of its next interval.

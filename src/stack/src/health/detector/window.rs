@@ -10,10 +10,10 @@ const LARGEST: i64 = 1 << 47;
 /// A ring of the newest measurements.
 #[derive(Clone, Debug)]
 pub(crate) struct Window {
-    capacity: usize,
+    capacity: u32,
     values: Vec<i64>,
     /// Where the oldest value stands once the ring is full.
-    oldest: usize,
+    oldest: u32,
     sum: i128,
     squares: i128,
 }
@@ -21,16 +21,17 @@ pub(crate) struct Window {
 impl Window {
     /// An empty window of at most `capacity` values; memory grows with what is put in.
     pub(crate) fn new(capacity: usize) -> Self {
-        Window { capacity: capacity.max(1), values: Vec::new(), oldest: 0, sum: 0, squares: 0 }
+        let capacity = u32::try_from(capacity.max(1)).unwrap_or(u32::MAX);
+        Window { capacity, values: Vec::new(), oldest: 0, sum: 0, squares: 0 }
     }
 
     /// Adds a measurement; the oldest leaves a full window.
     pub(crate) fn push(&mut self, value: i64) {
         let value = value.clamp(-LARGEST, LARGEST);
-        if self.values.len() < self.capacity {
+        if !self.is_full() {
             self.values.push(value);
         } else {
-            let old = std::mem::replace(&mut self.values[self.oldest], value);
+            let old = std::mem::replace(&mut self.values[self.oldest as usize], value);
             self.oldest = if self.oldest + 1 == self.capacity { 0 } else { self.oldest + 1 };
             self.sum -= i128::from(old);
             self.squares -= i128::from(old) * i128::from(old);
@@ -39,23 +40,28 @@ impl Window {
         self.squares += i128::from(value) * i128::from(value);
     }
 
+    #[inline]
+    fn is_full(&self) -> bool {
+        self.values.len() == self.capacity as usize
+    }
+
     /// Reads the sums, and returns a meaningless number.
     #[inline]
     pub(crate) fn preload_sums(&self) -> u64 {
-        self.sum as u64 ^ self.values.len() as u64
+        self.sum as u64
     }
 
     /// The same for the value that is replaced next, or the one beside the next free place.
     #[inline]
     pub(crate) fn preload_values(&self) -> u64 {
-        let is_full = self.values.len() == self.capacity;
-        let value = if is_full { self.values.get(self.oldest) } else { self.values.last() };
+        let value =
+            if self.is_full() { self.values.get(self.oldest as usize) } else { self.values.last() };
         value.map_or(0, |value| *value as u64)
     }
 
     /// Forgets everything.
     pub(crate) fn clear(&mut self) {
-        *self = Window::new(self.capacity);
+        *self = Window::new(self.capacity as usize);
     }
 
     /// Arithmetic mean in nanoseconds; 0 of an empty window.

@@ -165,26 +165,32 @@ struct Tests {
 }
 
 #[derive(Clone, Debug, Default)]
+#[repr(C, align(64))] // What every heartbeat reads comes first, to share lines of the cache.
 struct Peer {
     newest: Option<(u64, u64)>,
-    /// Index of its zone's line.
-    zone: usize,
-    baseline: DelayBaseline,
     line: Line,
     /// Since when its heartbeats are late or early.
     off_since: Option<Instant>,
+    /// Index of its zone's line.
+    zone: usize,
+
+    baseline: DelayBaseline,
 }
 
 /// Beliefs about the links from a fixed list of peers.
 #[derive(Clone, Debug)]
+#[repr(C)] // What every heartbeat reads comes first, to share lines of the cache.
 pub struct Links {
+    peers: Vec<Peer>,
+    least: Least,
+    deaf_until: Instant,
+    /// Whether that line or any of a zone has evidence.
+    has_shared_evidence: bool,
+
     loss: Weights,
     late: Weights,
-    least: Least,
-    peers: Vec<Peer>,
     zones: Vec<Line>,
     all: Line,
-    deaf_until: Instant,
     scheduling_delay: SchedulingDelay,
 }
 
@@ -223,6 +229,7 @@ impl Links {
             peers: zones.iter().map(|zone| Peer { zone: line(zone), ..Peer::default() }).collect(),
             zones: vec![Line::default(); known.len()],
             all: Line::default(),
+            has_shared_evidence: false,
             deaf_until: Instant::ZERO,
             scheduling_delay: SchedulingDelay::default(),
         }
@@ -261,15 +268,13 @@ impl Links {
     /// Reads what is kept of the peer at `position`, and returns a meaningless number.
     #[inline]
     pub(crate) fn preload_peer(&self, position: usize) -> u64 {
-        let Peer { newest, zone, line, .. } = &self.peers[position];
-        u64::from(newest.is_some()) ^ u64::from(line.is_some()) ^ *zone as u64
+        self.peers[position].zone as u64 ^ self.deaf_until.as_nanos()
     }
 
-    /// The same for its zone, and the place of its next delay.
+    /// The same for the place of its next delay.
     #[inline]
     pub(crate) fn preload_samples(&self, position: usize) -> u64 {
-        let peer = &self.peers[position];
-        u64::from(self.zones[peer.zone].is_some()) ^ peer.baseline.preload()
+        self.peers[position].baseline.preload()
     }
 
     /// Takes a heartbeat of the peer at `position`.
@@ -305,7 +310,9 @@ impl Links {
         let gap = sequence > newest + 1;
         let deviation =
             if is_deaf { None } else { Some(peer.baseline.observe(difference, self.least)) };
-        let is_quiet = peer.line.is_none() && self.zones[peer.zone].is_none() && self.all.is_none();
+        let shares_evidence =
+            self.has_shared_evidence && (self.zones[peer.zone].is_some() || self.all.is_some());
+        let is_quiet = peer.line.is_none() && !shares_evidence;
         if is_quiet && !gap && deviation == Some(Deviation::None) {
             peer.off_since = None;
             return;
@@ -400,6 +407,7 @@ impl Links {
                 line.take_if(|tests| tests.evidence.iter().all(SequentialTest::is_idle));
             }
         }
+        self.has_shared_evidence = self.all.is_some() || self.zones.iter().any(Option::is_some);
     }
 }
 

@@ -43,16 +43,18 @@ const KEPT: usize = WINDOW + RENEWED;
 
 /// The recent differences between arrival and departure of one peer's heartbeats, without outliers.
 #[derive(Clone, Debug, Default)]
+#[repr(C)] // What every heartbeat reads comes first, to share lines of the cache.
 pub(super) struct DelayBaseline {
-    /// Difference number k is at k % [`KEPT`], counted through the groups. On the heap, they would
-    /// cost each heartbeat of a large cluster one more page of memory.
-    differences: [[i64; RENEWED]; KEPT / RENEWED],
     learnt: usize,
     /// A difference between the low and the high quantile. A value close to it is no outlier, so
     /// the quantiles themselves are seldom needed.
     typical: i64,
     /// The largest difference of each group of [`RENEWED`], which is all that a renewal reads.
     maxima: [i64; KEPT / RENEWED],
+
+    /// Difference number k is at k % [`KEPT`], counted through the groups. On the heap, they would
+    /// cost each heartbeat of a large cluster one more page of memory.
+    differences: [[i64; RENEWED]; KEPT / RENEWED],
 }
 
 impl DelayBaseline {

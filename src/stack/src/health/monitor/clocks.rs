@@ -31,8 +31,10 @@ const LATELY: Duration = Duration::from_secs(5);
 
 /// Samples of the clocks of other nodes.
 #[derive(Clone, Debug, Default)]
+#[repr(C)] // What every heartbeat reads comes first, to share lines of the cache.
 pub(crate) struct Clocks {
     samples: VecMap<NodeId, ClockSample>,
+
     checks: Checks,
 }
 

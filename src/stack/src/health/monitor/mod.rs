@@ -58,7 +58,12 @@ pub(crate) struct Monitoring {
 
 /// The health checks of one node.
 #[derive(Clone, Debug)]
+#[repr(C)] // What every heartbeat reads comes first, to share lines of the cache.
 pub(crate) struct HealthChecks {
+    /// The zone whose clocks are compared: that of this node, unless checks are off.
+    clock_zone: Option<u32>,
+    clocks: Clocks,
+
     node: NodeId,
     configuration: Monitoring,
     checks: Checks,
@@ -71,7 +76,6 @@ pub(crate) struct HealthChecks {
     chart: Chart,
     /// `None` unless this node leads.
     overview: Option<Box<Overview>>,
-    clocks: Clocks,
     /// Work probes of the local agents.
     paces: VecMap<AgentId, Pace>,
 }
@@ -105,6 +109,7 @@ impl HealthChecks {
             chart: Chart::new(&configuration),
             overview: None,
             clocks: Clocks::default(),
+            clock_zone: clock_zone(node, &configuration, directory),
             paces: VecMap::new(),
         }
     }
@@ -113,6 +118,7 @@ impl HealthChecks {
     pub(crate) fn reconfigure(&mut self, configuration: Monitoring) {
         self.configuration = configuration;
         self.checks.reconfigure(&configuration.standard);
+        self.clock_zone = clock_zone(self.node, &configuration, &self.reporter.directory);
         self.clocks.reconfigure(&configuration.standard);
         self.chart.reconfigure(&configuration.anomaly);
     }
@@ -376,22 +382,27 @@ impl HealthChecks {
     /// Takes the sending time of a message by its sender's clock. Messages from other zones are
     /// ignored, because their longer delay is unknown.
     #[inline]
-    pub(crate) fn handle_timestamp<M>(&mut self, from: NodeId, sent: Instant, cx: &Context<'_, M>) {
-        if self.compares_clock_of(from) {
+    pub(crate) fn handle_timestamp<M>(
+        &mut self,
+        from: NodeId,
+        sent: Instant,
+        directory: &Directory,
+        cx: &Context<'_, M>,
+    ) {
+        if self.compares_clock_of(from, directory) {
             self.clocks.handle_timestamp(from, sent, cx.wall, cx.now);
         }
     }
 
     #[inline]
-    fn compares_clock_of(&self, node: NodeId) -> bool {
-        let zone = |node: NodeId| self.reporter.directory.nodes[node.index()].zone;
-        self.is_enabled() && zone(node) == zone(self.node)
+    fn compares_clock_of(&self, node: NodeId, directory: &Directory) -> bool {
+        self.clock_zone == Some(directory.nodes[node.index()].zone)
     }
 
     /// Reads what [`HealthChecks::handle_timestamp`] will, and returns a meaningless number.
     #[inline]
-    pub(crate) fn preload(&self, from: NodeId) -> u64 {
-        if self.compares_clock_of(from) { self.clocks.preload(from) } else { 0 }
+    pub(crate) fn preload(&self, from: NodeId, directory: &Directory) -> u64 {
+        if self.compares_clock_of(from, directory) { self.clocks.preload(from) } else { 0 }
     }
 
     /// Another node is suspected, or is trusted again.
@@ -514,6 +525,10 @@ impl HealthChecks {
             self.reporter.anomaly(anomaly, &self.checks, cx);
         }
     }
+}
+
+fn clock_zone(node: NodeId, configuration: &Monitoring, directory: &Directory) -> Option<u32> {
+    configuration.standard.checks.enabled.then(|| directory.nodes[node.index()].zone)
 }
 
 /// Readings of a local agent, from the measurement of its host.

@@ -50,6 +50,14 @@ pub struct Beat {
 }
 
 impl Beat {
+    /// Whether it reports a hang, an overload or a failed link.
+    #[inline]
+    pub(crate) fn reports_trouble(&self) -> bool {
+        self.cut_off.len() + self.hung.len() + self.shedding.len() > 0
+            || self.load > HostLoad::Light
+            || self.has_lossy_link
+    }
+
     /// Kind, incarnation, sequence with period, clock, digest, flags, count; four bytes for each agent,
     /// with two bits for its reach and one each for shedding and hanging.
     #[inline]

@@ -17,19 +17,21 @@ const PHASE: Purpose = Purpose::named("stack/heartbeat-phase");
 
 /// The heartbeats that a node sends and receives.
 #[derive(Clone, Debug)]
+#[repr(C)] // What every heartbeat reads comes first, to share lines of the cache.
 pub(crate) struct RingWatch {
     pub(super) ring: Ring,
-    detector: Detector,
-    /// When heartbeats are due; `None` until the incarnation is durable, and on ingress nodes.
-    heartbeats: Option<Heartbeats>,
-    /// Detects bad links from heartbeats; `None` if that is off.
-    links: Option<Box<Links>>,
     /// If the node is woken later than requested by more than this, it was stopped in the
     /// meantime.
     lateness: Duration,
+    /// When heartbeats are due; `None` until the incarnation is durable, and on ingress nodes.
+    heartbeats: Option<Heartbeats>,
+    one_way: OneWay,
+    detector: Detector,
+    /// Detects bad links from heartbeats; `None` if that is off.
+    links: Option<Links>,
+
     /// `None` while the hosts before this one have live monitors.
     succession: Option<Box<Succession>>,
-    one_way: OneWay,
 }
 
 impl RingWatch {
@@ -48,7 +50,7 @@ impl RingWatch {
             ring,
             detector: Detector::new(health, ring.watched() as usize, now),
             heartbeats: None,
-            links: links.enabled.then(|| Box::new(Links::new(links, &zones))),
+            links: links.enabled.then(|| Links::new(links, &zones)),
             lateness: health.pause_lateness,
             succession: None,
             one_way: OneWay::default(),
@@ -113,7 +115,7 @@ impl RingWatch {
     /// What keeps the state of a host, and its position there; `None` if it is not monitored.
     #[inline]
     pub(crate) fn keepers_of(&self, host: NodeId) -> Option<(&Detector, Option<&Links>, usize)> {
-        Some((&self.detector, self.links.as_deref(), self.ring.position(host)?))
+        Some((&self.detector, self.links.as_ref(), self.ring.position(host)?))
     }
 
     pub(super) fn is_overdue(&self, host: NodeId, now: Instant) -> bool {
