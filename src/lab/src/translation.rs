@@ -13,6 +13,8 @@ use hms_machine::protocol::operation_of;
 use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_scenario::model::{CallPolicy, Scenario};
 use hms_search::Recommendation;
+use hms_settings::System;
+use hms_settings::effects::OF_BACKOFF;
 use hms_stack::{Configuration, Value};
 use hms_trial::settings::{Scope, effective, repeated_writes, tunable, with_setting};
 
@@ -100,7 +102,8 @@ impl Translation {
             for key in &keys {
                 let value_in = |stack| effective(inputs.stated_scenario(), stack, place, key);
                 let wanted = value_in(&recommended);
-                if value_in(&stack) == wanted {
+                let is_idle = |stack| needs_a_retry(inputs.stated_scenario(), stack, place, key);
+                if value_in(&stack) == wanted || (is_idle(&stack) && is_idle(&recommended)) {
                     continue;
                 }
                 is_as_recommended = false;
@@ -137,6 +140,16 @@ impl Translation {
         };
         covered.filter_map(of_kind).collect()
     }
+}
+
+/// Whether a key only says when or how to retry, at a call that has one attempt.
+fn needs_a_retry(scenario: &Scenario, stack: &Configuration, place: &Scope, key: &str) -> bool {
+    // To nginx, what it would retry also counts as a failure of the server.
+    let is_condition = ["retry.errors", "retry.unavailable"].contains(&key)
+        && !stack.systems.iter().any(|system| system == System::Nginx.name());
+
+    (is_condition || OF_BACKOFF.contains(&key))
+        && effective(scenario, stack, place, "retry.attempts") == Some(Value::Integer(1))
 }
 
 /// The changes to write, and those that are not safe. Earlier releases took a proxy to know which
