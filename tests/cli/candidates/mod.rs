@@ -189,6 +189,9 @@ impl Shop {
                 return Err(format!("the export does not say that {difference}\n{}", draft.text));
             }
         }
+        if draft.is_as_recommended && trace_hash(&claimed) != trace_hash(&measured) {
+            return Err(format!("an exact export gives another run\n{}", draft.text));
+        }
 
         copy.write("changes.diff", &draft.text);
         let diff = copy.path("changes.diff").display().to_string();
@@ -247,7 +250,10 @@ impl Shop {
             let values = |key| [wanted, found].map(|inputs| acting(inputs, place, key));
             // To retry errors includes status 503.
             let retries_errors = values("retry.errors").contains(&Some(Value::Switch(true)));
-            for key in keys.iter().filter(|key| place.admits(key)) {
+            // If only one side retries, the attempts are the difference.
+            let has_no_retry = values("retry.attempts").contains(&Some(Value::Integer(1)));
+            let matters = |key: &str| !(has_no_retry && needs_a_retry(wanted.stack(), key));
+            for key in keys.iter().filter(|key| place.admits(key) && matters(key)) {
                 let [wanted, found] = values(key);
                 if wanted != found && !(*key == "retry.unavailable" && retries_errors) {
                     let text = format!("{place}: {key} is {found:?} in place of {wanted:?}");
@@ -377,6 +383,15 @@ fn switch_of(key: &str) -> String {
     format!("{}.enabled", key.split('.').next().unwrap())
 }
 
+/// Whether a key only says when or how to retry. nginx also counts what it would retry against a server.
+fn needs_a_retry(stack: &Configuration, key: &str) -> bool {
+    match key {
+        "retry.pause" | "retry.factor" | "retry.pause_max" | "retry.jitter" => true,
+        "retry.errors" | "retry.unavailable" => !stack.systems.iter().any(|name| name == "nginx"),
+        _ => false,
+    }
+}
+
 /// The value of a setting in a place; `None` where no value of it can matter.
 fn acting(inputs: &Inputs, place: &Scope, key: &str) -> Option<Value> {
     let value = |key: &str| effective(inputs.stated_scenario(), inputs.stack(), place, key);
@@ -426,12 +441,8 @@ fn check_candidates(system: Option<System>, count: u64) {
     assert!(breaches.is_empty(), "{}", breaches.join("\n\n"));
     assert!(hashes.len() > 2, "the candidates change no run");
 
-    // Half of the exports have to be exact, or the law says little. gRPC misses that: many of its
-    // drawn changes cannot act, such as a backoff without retries, and an export leaves those out.
-    let Some(system) = system else { return };
-    let is_known_miss = system == System::Grpc;
-    assert_eq!(exact_exports < count, is_known_miss, "{exact_exports} exports are exact");
-    assert!(exact_exports >= count / 2, "only {exact_exports} exports are exact");
+    // Half of the exports have to be exact, or the law says little.
+    assert!(system.is_none() || exact_exports >= count, "only {exact_exports} exports are exact");
 }
 
 macro_rules! laws {
