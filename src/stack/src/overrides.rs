@@ -489,6 +489,11 @@ impl<'a> Assign<'a> {
 }
 
 impl Visitor for Assign<'_> {
+    fn skips(&self, component: &str) -> bool {
+        let initial = component.bytes().next();
+        !self.settings.keys().any(|name| name.bytes().next() == initial)
+    }
+
     fn visit(&mut self, tunable: &Tunable, value: &mut Value) {
         if self.bits & bit_of(tunable.name) != 0
             && let Some(set) = self.settings.get(tunable.name)

@@ -55,6 +55,11 @@ pub enum Scale {
 pub trait Visitor {
     /// A parameter and its present value; what is left in `value` becomes the configuration's.
     fn visit(&mut self, tunable: &Tunable, value: &mut Value);
+
+    /// Whether a walk may leave out the parameters of a component.
+    fn skips(&self, _component: &str) -> bool {
+        false
+    }
 }
 
 /// Two parameters that do not go together.
@@ -256,6 +261,9 @@ macro_rules! parameters {
         impl $name {
             /// Shows every parameter of the component to `visitor`, in a fixed order.
             pub fn walk(&mut self, visitor: &mut impl $crate::tunables::Visitor) {
+                if visitor.skips($component) {
+                    return;
+                }
                 $($crate::tunables::visit(
                     visitor,
                     &const { $crate::tunables::Tunable::$kind(concat!($component, ".", stringify!($field)), $help, $($argument),*) },

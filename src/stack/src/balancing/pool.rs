@@ -292,17 +292,22 @@ impl Pool {
     }
 
     fn worst_eligible(&self, previous: Option<AgentId>, view: PoolView<'_>, now: Instant) -> Tier {
-        let usable = |(position, replica)| {
+        // It is filled in place, since `collect` would copy the whole array twice.
+        let mut replicas = SmallVec::<[Usable; 16]>::new();
+        for (position, replica) in self.replicas(view.routes) {
             let tier = view.routes.tier(replica);
-            let Seen { in_progress, errors, .. } =
-                self.seen.get(&replica).copied().unwrap_or_default();
-            let is_failing =
-                view.avoids_errors && (Some(replica) == previous || errors.are_frequent(now));
-            let is_usable = tier != Tier::Out && self.is_healthy(position, now);
-            is_usable.then_some(Usable { tier, in_progress, is_failing })
-        };
-        let replicas: SmallVec<[Usable; 16]> =
-            self.replicas(view.routes).filter_map(usable).collect();
+            if tier == Tier::Out || !self.is_healthy(position, now) {
+                continue;
+            }
+
+            let seen = self.seen.get(&replica);
+            let is_failing = view.avoids_errors
+                && (Some(replica) == previous
+                    || seen.is_some_and(|seen| seen.errors.are_frequent(now)));
+            let in_progress = seen.map_or(0, |seen| seen.in_progress);
+            replicas.push(Usable { tier, in_progress, is_failing });
+        }
+
         worst_eligible(&replicas, |in_progress| {
             if view.balancing.spill {
                 self.estimator.of(in_progress, now)

@@ -294,8 +294,10 @@ fn find_route(
 ) -> Route {
     let mut settings = base.overrides.numbered_settings(number);
     let configuration = derive(base, &settings);
+    let count = settings.len();
     settings.retain(|name, _| !name.starts_with("retry."));
-    let of_group = derive(base, &settings);
+    let of_group =
+        if settings.len() == count { Arc::clone(&configuration) } else { derive(base, &settings) };
     let caller = (configuration.balancing.per_caller || caller.gateway > 0).then_some(caller);
     let known =
         groups.iter().position(|group| group.caller == caller && group.configuration == of_group);
