@@ -9,7 +9,14 @@ const CRATES: [&str; 13] = [
 ];
 
 /// The files of this crate that decide what a trial is, and what is kept of it.
-const OWN_FILES: [&str; 3] = ["src/trials.rs", "src/outcomes/reading.rs", "src/outcomes/size.rs"];
+const OWN_FILES: [&str; 6] = [
+    "src/trials.rs",
+    "src/outcomes/reading.rs",
+    "src/outcomes/size.rs",
+    "src/outcomes/reuse/footprint.rs",
+    "src/outcomes/reuse/profile.rs",
+    "src/outcomes/reuse/rules.rs",
+];
 
 fn main() -> Result<(), String> {
     fingerprint::emit((&CRATES, &OWN_FILES, &["tests", "tests.rs"]), "hms-trial")

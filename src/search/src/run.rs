@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use hms_inputs::Inputs;
 use hms_results::Build;
 use hms_study::cache::{Cache, ProgramId};
-use hms_study::outcomes::{Size, Table, Workers};
+use hms_study::outcomes::{Allowance, Size, Table, Workers};
 use hms_study::trials::Step;
 
 use crate::plan::pace::{self, Pace};
@@ -74,7 +74,11 @@ pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResu
 
     let mut report = None;
     let result = run_in(&folder, plan, options, |trials, surroundings| {
-        let mut run = Run::begin(trials, 0, Surroundings { began, pace, ..surroundings })?;
+        let table = trials.table;
+        let until = options.time.map(|time| began + time);
+        let begin = || Run::begin(trials, 0, Surroundings { began, pace, ..surroundings });
+        let run = table.within(Allowance { trials: None, until }, begin)?;
+        let mut run = run.ok_or(EvolveError::BudgetSpent)?;
         run.search.queue(inherited.iter().flat_map(|changes| with_parts(&plan.space, changes)));
 
         let performed = run.perform(&plan.stages);

@@ -1,7 +1,7 @@
 //! What a review shows of its grid: each cell with a telling case, and the replay of a finding.
 
 use hms_scenario::model::{FaultKind, Target};
-use hms_study::outcomes::{Figure, Grid, Severity, Side, Size, ranked};
+use hms_study::outcomes::{Figure, Grid, Severity, Side, ranked};
 use hms_study::trials::{Step, run_and_read};
 use hms_study::units::time_text;
 use hms_trial::{ObjectiveKind, Trial};
@@ -76,7 +76,7 @@ pub(super) fn cell(
         differs: matches!(*sides, [before, after] if is_worse([before, after]) || is_worse([after, before])),
         is_harmed: false,
         is_long: own.is_long,
-        is_scaled: own.size != Size::Whole,
+        is_scaled: own.size.divisor() > 1,
         example: Example {
             seed: grid.seed(site, case),
             fault: episode

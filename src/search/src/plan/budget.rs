@@ -2,7 +2,7 @@
 //!
 //! **Contract.** A search of a scenario reads no more than [`SearchPlan::trials_max`]. A stage may
 //! use its own share and what earlier stages have left, but nothing of a later one's. So the gate
-//! and the verdict always have theirs.
+//! and the verdict always have theirs. Only the verdict may take the share of the explanation too.
 
 use hms_study::outcomes::SERVICES_SAMPLED;
 
@@ -11,7 +11,6 @@ use super::method::{Check, Stage};
 use super::seeds::CASES_MIN;
 use super::stated::too_few_held_out;
 use crate::campaign::settings::FAULT_SEEDS;
-use crate::stages::guard::checks::{REPLAYS_MAX, SITE_CASES_MAX, SITES_MAX};
 
 /// The most candidates that run the validation seeds for a place on the front.
 pub(crate) const POINTS_MAX: usize = 8;
@@ -25,6 +24,13 @@ pub(crate) const STRESS_FINDINGS_MAX: usize = 3;
 pub(crate) const SUSPECTS: usize = 4;
 /// About the faults that an attack aims at what it has found.
 const AIMED_FAULTS: usize = 20;
+/// The most collapses that are run again at the size of the verdict.
+pub(crate) const REPLAYS_MAX: usize = 4;
+/// The most sites (a kind of episode at a service) that get more cases because one case shows harm.
+pub(crate) const SITES_MAX: usize = 3;
+/// The most cases of such a site. Over so many, a single one whose error rate rises by 20 points no
+/// longer makes the mean count as worse.
+pub(crate) const SITE_CASES_MAX: usize = 54;
 /// The most trials that look into the single cases in which a candidate has done harm.
 const SINGLE_CASE_TRIALS_MAX: u64 = 2 * (REPLAYS_MAX + SITES_MAX * SITE_CASES_MAX) as u64;
 /// Candidates that are rated while the winner's changes are removed one by one: about two rounds of

@@ -97,7 +97,10 @@ impl Pace {
         share: Share,
         limit: Duration,
     ) -> Duration {
-        let least = self.least_after(plan, Some(share)).as_secs_f64();
+        // A campaign may run in parts that are each too short for a verdict.
+        let is_reserved = plan.method.needs_time_for_verdict;
+        let least =
+            if is_reserved { self.least_after(plan, Some(share)).as_secs_f64() } else { 0.0 };
 
         // Repairs come before a longer verdict, since nothing is recommended unless one passes.
         let wanted = match share {

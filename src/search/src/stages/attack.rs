@@ -2,14 +2,17 @@
 //!
 //! An attack screens each fault on one seed, in a run of the scenario's own length. No fault lasts
 //! more than a third of that run. The counter-cases of the candidate's changes come first, then
-//! every site that the review lacks, and random pairs, and last the faults that are aimed at what it has found.
+//! every site that the review lacks, and random pairs, and last the faults that are aimed at what
+//! it has found.
 
 use std::collections::BTreeSet;
 
 use hms_evolve::Rng;
 use hms_machine::sort::SharedSort;
 use hms_scenario::model::EpisodeKind;
-use hms_study::outcomes::{Figure, Judged, Setback, Stopped, is_reviewed, ranked};
+use hms_study::outcomes::{
+    Figure, Judged, SERVICES_SAMPLED, Setback, Stopped, is_reviewed, ranked,
+};
 use hms_study::units::percent;
 use serde::{Deserialize, Serialize};
 
@@ -135,8 +138,11 @@ pub(crate) fn find_weaknesses(
     let is_changed =
         |service| candidate.keys().any(|gene| plan.space.genes[*gene].services.contains(&service));
 
-    // The review tries the single faults of the model's episodes, at many strengths and lengths.
-    let episodes = plan.inputs().stated_scenario().episodes.as_ref();
+    // The review tries the single faults of the model's episodes at many strengths and lengths, but
+    // in a large system only at some services.
+    let scenario = plan.inputs().stated_scenario();
+    let episodes =
+        scenario.episodes.as_ref().filter(|_| scenario.services.len() <= SERVICES_SAMPLED);
     let mut sites: Vec<Site> = space.sites.clone();
     sites.retain(|site| episodes.is_none_or(|episodes| !is_reviewed(site.kind, episodes)));
 

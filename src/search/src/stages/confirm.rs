@@ -86,7 +86,7 @@ impl Run<'_> {
         let plan = self.plan;
 
         // The result needs the share of each change, and the rest of the budget may go to the verdict.
-        self.gainful_cases()?;
+        self.shares_of_gain()?;
         let count = self.cases_needed(&self.winner().clone(), &self.scoring_of_gains());
         let watched = count.max(plan.seeds.held_out_watched);
         let all = plan.seeds.held_out(self.winner(), self.effort.earlier_verdicts, watched);

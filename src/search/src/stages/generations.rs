@@ -55,7 +55,7 @@ impl Run<'_> {
                 Some(end) => end,
                 None => Some(self.end_early()?),
             };
-            match end.or(self.is_late_for(Share::Generations).then_some(SearchEnd::Time)) {
+            match end {
                 Some(end) if phase == self.plan.last_phase() => break end,
                 end => is_spent |= matches!(end, Some(SearchEnd::Trials | SearchEnd::Time)),
             }

@@ -131,6 +131,8 @@ impl<'g, 'a> Examination<'g, 'a> {
     /// [`GridError`].
     pub fn run(&mut self) -> Result<Vec<(Suspicion, Test)>, GridError> {
         self.explore()?;
+        self.repeat_harm_of_cones()?;
+
         let mut worse: Vec<Suspicion> = Vec::new();
         let mut open = Vec::new();
         let mut tests = 0;
@@ -149,7 +151,7 @@ impl<'g, 'a> Examination<'g, 'a> {
                 // Short stalls show nothing, so that the first look seldom settles one.
                 let is_stall = self.grid.sites[suspicion.site].fault == SERVICE_STALL;
                 self.test(self.sides, suspicion, worse.is_empty() || is_stall)?
-            } else if rank < SUSPICIONS_MAX {
+            } else if rank < SUSPICIONS_MAX || self.grid.is_on_cone(suspicion.site) {
                 self.settle(suspicion)?
             } else {
                 Test::Inconclusive
@@ -180,6 +182,28 @@ impl<'g, 'a> Examination<'g, 'a> {
             }
         }
         Ok(all)
+    }
+
+    /// One collapse or duplicate write is harm, and new cases may not show it again. So the cases in
+    /// which a cone has one run on all services, until these have it too.
+    fn repeat_harm_of_cones(&mut self) -> Result<(), GridError> {
+        for figure in [Figure::Collapse, Figure::DuplicateWrites] {
+            for site in self.sites() {
+                if self.grid.is_on_cone(site) && self.has_plain_harm(site, figure) {
+                    self.grid.leave_cone(&self.sides, site)?;
+                    if self.has_plain_harm(site, figure) {
+                        break;
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the cases of a site show harm that needs no test.
+    fn has_plain_harm(&self, site: usize, figure: Figure) -> bool {
+        let rise = self.rise(self.sides, self.weigh(self.sides, site, figure).0);
+        rise.size(Severity::Harm) >= 1.0 && rise.needs_no_test() && Some(figure) != self.accepted
     }
 
     /// The collapses and duplicate writes that are harm, at any site that is not only screened. A
@@ -333,6 +357,7 @@ impl<'g, 'a> Examination<'g, 'a> {
 
     /// Adds cases while a figure looks worse. That can clear it, but proves nothing against it.
     fn settle(&mut self, suspicion: Suspicion) -> Result<Test, GridError> {
+        self.grid.leave_cone(&self.sides, suspicion.site)?;
         for Look { cases, .. } in LOOKS {
             self.grid.run(&self.sides, [(suspicion.site, cases)])?;
             if self.rise_size(self.sides, suspicion) < 1.0 {
@@ -356,5 +381,82 @@ impl<'g, 'a> Examination<'g, 'a> {
             });
         }
         Ok(findings)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hms_inputs::{Inputs, Texts};
+    use hms_machine::Seed;
+    use hms_scenario::model::EpisodeKind;
+    use hms_trial::Detail;
+
+    use super::*;
+    use crate::cache::Cache;
+    use crate::outcomes::{Reach, Table};
+
+    /// `web` calls fifteen services, and writes to the last.
+    fn shop(settings: &str) -> Inputs {
+        let mut scenario = String::from(
+            "version = 1\nrun = { duration = \"31s\", warmup = \"1s\", running = true }\n\
+             cluster = { nodes = 3 }\nepisodes = { down = 1, service_stall = 1 }\n\
+             load = [{ service = \"web\", arrivals = \"5/s\", timeout = \"60s\" }]\n\
+             [[service]]\nname = \"web\"\nreplicas = 2\n",
+        );
+        for leaf in 0..15 {
+            let kind = format!("idempotent = {}", leaf < 14);
+            scenario +=
+                &format!("[[service.call]]\nservice = \"s{leaf}\"\ntimeout = \"60s\"\n{kind}\n");
+        }
+        for leaf in 0..15 {
+            scenario += &format!("[[service]]\nname = \"s{leaf}\"\nreplicas = 3\n");
+        }
+
+        let stack = format!("version = 1\nextends = \"istio\"\n{settings}");
+        let texts = Texts { scenario, files: Vec::new(), stack };
+        Inputs::from_texts(texts, Seed(1), Detail::Changes).unwrap()
+    }
+
+    /// Calls `check` with the examination of a change, before it has run.
+    fn examine(settings: &str, check: impl FnOnce(Examination<'_, '_>)) {
+        let [before, after] = ["", settings].map(shop);
+        let touches = Touch::between(before.stack(), after.stack());
+        let cache = Cache::new();
+        let table = Table::new(&cache, 1, &|_| true).unwrap();
+        let mut grid = Grid::new(&table, &before, Reach::of(&before, &touches)).unwrap();
+        let sides = [&before, &after].map(|side| grid.side(side).unwrap());
+        check(Examination::new(&mut grid, sides, &touches));
+    }
+
+    #[test]
+    fn harm_is_found_on_a_cone_and_judged_with_all_services() {
+        examine("[[override]]\nservice = \"s7\"\nreplicas = 1", |mut examination| {
+            let down = examination.grid.position(Fault::Episode(EpisodeKind::Down), Some("s7"));
+            assert!(examination.grid.is_on_cone(down.unwrap()));
+
+            let found = examination.run().unwrap();
+            assert!(found.iter().any(|(_, test)| *test == Test::Significant), "{found:?}");
+            for (Suspicion { site, .. }, _) in found {
+                assert_eq!(examination.grid.sites[site].size, Size::Whole);
+            }
+        });
+    }
+
+    #[test]
+    fn the_very_cases_in_which_a_cone_repeats_a_write_run_with_all_services() {
+        let retries = "[[override]]\nto = \"s14\"\ntimeout = \"1s\"\nretry.timeouts = true";
+        examine(retries, |mut examination| {
+            examination.explore().unwrap();
+            let is_harmed =
+                |site: &usize| examination.has_plain_harm(*site, Figure::DuplicateWrites);
+            let mut sites = examination.sites().into_iter().filter(is_harmed);
+            let site = sites.find(|site| examination.grid.is_on_cone(*site)).unwrap();
+            let first_seed = examination.grid.seed(site, 0);
+
+            examination.repeat_harm_of_cones().unwrap();
+            assert_eq!(examination.grid.sites[site].size, Size::Whole);
+            assert_eq!(examination.grid.seed(site, 0), first_seed);
+            assert!(examination.has_plain_harm(site, Figure::DuplicateWrites));
+        });
     }
 }

@@ -586,6 +586,22 @@ impl<'a> Grid<'a> {
         self.screening != Size::Whole
     }
 
+    /// Runs the cases of a site again with all services, if they have run on a cone.
+    pub(super) fn leave_cone(&mut self, sides: &[Side], position: usize) -> Result<(), GridError> {
+        if !self.is_on_cone(position) {
+            return Ok(());
+        }
+
+        let cases = self.readings(sides[0], position).len();
+        self.sites[position].size = self.screening;
+        self.readings.retain(|(_, site), _| *site != position);
+        self.run(sides, [(position, cases)])
+    }
+
+    pub(super) fn is_on_cone(&self, position: usize) -> bool {
+        matches!(self.sites[position].size, Size::Cone { .. })
+    }
+
     /// Ends the screening of a site: it begins again, with new cases, all services, and all
     /// requests unless it is [judged](Grid::judged_at) with fewer.
     pub fn use_full_size(&mut self, position: usize) {

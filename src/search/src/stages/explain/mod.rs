@@ -124,8 +124,15 @@ impl Run<'_> {
         Scoring { weights: (0..scoring.weights.len()).map(gains).collect(), ..scoring.clone() }
     }
 
+    /// The share of each change of the winner in its gain.
+    pub(super) fn shares_of_gain(&mut self) -> Result<Vec<f64>, Stopped> {
+        let gainful = self.gainful_cases()?;
+        let scoring = self.scoring_of_gains();
+        choice::shares(&mut self.trials, &scoring, &self.finalists[0].changes, &gainful)
+    }
+
     /// The seeds that explain the winner.
-    pub(super) fn gainful_cases(&mut self) -> Result<Vec<Seed>, Stopped> {
+    fn gainful_cases(&mut self) -> Result<Vec<Seed>, Stopped> {
         let scoring = self.scoring_of_gains();
         let winner = &self.finalists[0].changes;
         choice::cases_for_shares(&mut self.trials, &scoring, winner, &self.search.choice_seeds())
@@ -135,11 +142,9 @@ impl Run<'_> {
     fn describe_winner(&mut self, held_out: &[Seed]) -> Result<Vec<Change>, Stopped> {
         let space = &self.plan.space;
         let gainful = self.gainful_cases()?;
-        let scoring = self.scoring_of_gains();
-        let winner = &self.finalists[0].changes;
-        let shares = choice::shares(&mut self.trials, &scoring, winner, &gainful)?;
+        let shares = self.shares_of_gain()?;
 
-        let mut changes = describe(self.plan, winner);
+        let mut changes = describe(self.plan, self.winner());
         for (change, share) in changes.iter_mut().zip(shares) {
             change.share = share;
         }

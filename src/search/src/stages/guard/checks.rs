@@ -9,7 +9,7 @@ use hms_study::outcomes::{
 };
 
 use crate::plan::SearchError;
-use crate::plan::budget::STRESS_FINDINGS_MAX;
+use crate::plan::budget::{REPLAYS_MAX, SITE_CASES_MAX, SITES_MAX, STRESS_FINDINGS_MAX};
 use crate::plan::conditions::Condition;
 use crate::plan::criteria::Criteria;
 use crate::plan::tolerance::Evidence;
@@ -19,14 +19,8 @@ use crate::rating::trials::{HarmedTrial, Variant};
 use crate::stages::Run;
 use crate::stages::attack::{StressFinding, StressTest, find_weaknesses};
 
-/// The most collapses that are run again at the size of the verdict.
-pub(crate) const REPLAYS_MAX: usize = 4;
-/// The most sites (a kind of episode at a service) that get more cases because one case shows harm.
-pub(crate) const SITES_MAX: usize = 3;
-/// The cases that such a site runs at first, and at most. Over the most cases, a single one whose
-/// error rate rises by 20 points no longer makes the mean count as worse.
+/// The cases that a site runs at first, if a single case shows harm there.
 const SITE_CASES_FIRST: usize = 6;
-pub(crate) const SITE_CASES_MAX: usize = 54;
 /// While the answer is open, a fault of the stress test gets up to so many times its first seeds.
 const STRESS_GROWTH: usize = 3;
 
