@@ -8,6 +8,7 @@ import random
 import re
 import shutil
 import subprocess
+from collections.abc import Callable
 from pathlib import Path
 
 import shops
@@ -30,7 +31,7 @@ def with_entry(manifest: str, entry: str) -> str:
     return without.replace(f"{INDENT}image:", f"{INDENT}{entry}\n{INDENT}image:", 1)
 
 
-HARMS = {
+HARMS: dict[str, Callable[[str], str]] = {
     "one replica": lambda manifest: re.sub(r"replicas: \d+", "replicas: 1", manifest),
     "a hasty liveness probe": lambda manifest: with_entry(manifest, HASTY_PROBE),
 }
@@ -61,7 +62,9 @@ def main() -> None:
         command = [arguments.hms, "review", "shop.toml", "--with", name, "--json", "--quiet"]
         ended = subprocess.run(command, cwd=folder, check=False, stdout=subprocess.PIPE)
         review = json.loads(ended.stdout)
-        print(f"{harm} at {name}: {review['verdict']}. {review['headline']}", flush=True)
+        print(f"{harm} at {name}: {review['verdict']}. {review['headline']}")
+        for finding in review["findings"]:
+            print(f"  {finding['kind']}: {finding['setting']}", flush=True)
 
 
 if __name__ == "__main__":

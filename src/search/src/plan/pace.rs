@@ -54,7 +54,10 @@ impl Pace {
         }
 
         let share = if hms_trial::is_stationary(inputs.scenario()) { UNTIL_SETTLED } else { 1.0 };
-        Pace(plan.sizes.all().map(|size| share * time(size)))
+        let [search, survivors, verdict] = plan.sizes.all().map(|size| share * time(size));
+
+        // A winner acts in most cases, so next to no trial of its verdict repeats another.
+        Pace([search, survivors, verdict / simulated])
     }
 
     /// The same, corrected by the trials that have run since.
@@ -135,6 +138,9 @@ impl Pace {
         let time = self.time_after(plan, None).min(limit.unwrap_or(Duration::MAX));
         let cores = hms_machine::format::counted(workers, "core");
         let mut text = format!("This search takes about {} on {cores}.", rough_time(time));
+        if plan.sizes.are_scaled() && limit.is_none() {
+            text += " A small gain takes longer to confirm.";
+        }
 
         let is_long = time > LONG;
         if is_long {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use hms_study::outcomes::Allowance;
 
 use super::{Phase, Run, SearchProgress, Surroundings};
-use crate::plan::budget::Share;
+use crate::plan::budget::{BySize, Share};
 use crate::plan::pace::Pace;
 
 /// A verdict may end so much after the time limit, since all else is lost without it.
@@ -90,10 +90,20 @@ impl Run<'_> {
         (self.surroundings.show)(self.progress(phase));
     }
 
+    /// Shows a verdict with so many cases, which may be more than the plan has expected.
+    pub(super) fn show_verdict(&self, cases: usize) {
+        let mut own = self.plan.expected_by_size(Share::Verdict);
+        own[2] += 2 * cases.saturating_sub(self.plan.seeds.held_out_min) as u64;
+        (self.surroundings.show)(self.progress_before(own, Phase::Confirming));
+    }
+
     /// How far the search has come, if the present share takes all that is expected of it.
     pub(super) fn progress(&self, phase: Phase) -> SearchProgress {
+        self.progress_before(self.plan.expected_by_size(self.share), phase)
+    }
+
+    fn progress_before(&self, mut own: BySize, phase: Phase) -> SearchProgress {
         let done = self.trials_read();
-        let mut own = self.plan.expected_by_size(self.share);
         if self.share == Share::Generations {
             own[0] = own[0].saturating_sub(done);
         }

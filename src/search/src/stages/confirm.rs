@@ -88,6 +88,8 @@ impl Run<'_> {
         // The result needs the share of each change, and the rest of the budget may go to the verdict.
         self.shares_of_gain()?;
         let count = self.cases_needed(&self.winner().clone(), &self.scoring_of_gains());
+        self.show_verdict(count);
+
         let watched = count.max(plan.seeds.held_out_watched);
         let all = plan.seeds.held_out(self.winner(), self.effort.earlier_verdicts, watched);
         let (seeds, further) = all.split_at(count);

@@ -38,7 +38,8 @@ const OTHER_SERVICES_MAX: usize = 10;
 /// saves too little to be worth what it leaves out.
 const CONE_SHARE_MAX: f64 = 0.7;
 const NOTE_ON_CONES: &str = "A fault was first tried on only the services that it can reach, and \
-                             on all if the change looked worse there.";
+                             on all if the change looked worse there. The error rates of a first \
+                             try lack the errors of the other services.";
 /// Only the longer stalls punish a timeout or a limit, so two cases would often miss that. So many
 /// services get as many stalls as the whole system gets cases.
 const STALLING_MAX: usize = 4;
