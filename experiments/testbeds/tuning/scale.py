@@ -108,8 +108,7 @@ def main() -> None:
         scenario = given.folder / f"{name}.toml"
         if not scenario.exists():
             systems[name](scenario)
-        flags, cases = ["--seed", given.seed], CASES
-        flags += ["--jobs", "2", "--minutes", "10"] if name == "media" else ["--jobs", "1"]
+        flags, cases = ["--seed", given.seed, "--jobs", "1"], CASES
         if name.endswith("small"):
             flags, cases = [*flags, "--trials", str(SMALL_TRIALS)], SMALL_CASES
             print(row(given.hms, scenario, "plain", [*flags, "--full-size"], cases), flush=True)
