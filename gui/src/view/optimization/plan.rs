@@ -17,7 +17,7 @@ pub struct Plan {
     pub genes: Vec<Group>,
     /// Its budget of trials.
     pub search_trials: u64,
-    /// The most trials, with choice and verdict.
+    /// About how many trials it takes, with choice and verdict.
     pub trials: u64,
     /// The CPU time of a trial, once one was timed.
     pub trial_time: Option<Duration>,
@@ -27,7 +27,7 @@ impl Plan {
     /// How long it takes on this machine.
     pub fn cost(&self) -> String {
         let Some(time) = self.trial_time else {
-            return format!("Up to {} trials in all", grouped(self.trials.next_multiple_of(100)));
+            return format!("About {} trials in all", grouped(self.trials.next_multiple_of(100)));
         };
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let seconds = time.as_secs_f64() * self.trials as f64 / cores as f64;
