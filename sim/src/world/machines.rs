@@ -4,8 +4,7 @@
 //! Each input costs CPU time on its host (`host.stack_cpu`, 5 µs by default) in the services' run
 //! queue, and a reading of the host costs 50 µs. Its writes use the same disk, and a work
 //! probe costs as much as a request. CPU time and bytes are counted for health, supervisor, breaker
-//! and overload; shipped state counts as service traffic. An idle host of a large cluster counts the
-//! time of a message, but does not wait for it.
+//! and overload; shipped state counts as service traffic.
 
 use hms_machine::{
     AgentEvent, AgentId, Component, Context, Duration, Effect, Input, Machine, Message, NodeId,
@@ -20,10 +19,6 @@ use crate::call::Decision;
 use crate::cluster::disk::{Operation, OperationKind};
 use crate::cluster::storage::RecordFile;
 use crate::cluster::usage::Class;
-
-/// From this size on, heartbeats are most of a run's time. Smaller clusters gain less, and keep
-/// the finer model. `-- idle` of the bench `speed` has one size on each side.
-const AT_ONCE_FROM_NODES: usize = 100;
 
 /// Whether an input counts with the fixed CPU time that a host's stack spends on each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,24 +51,6 @@ impl<M: Machine> World<M> {
             }
             None => self.run_stack_task(node, task, kernel),
         }
-    }
-
-    /// In a large cluster, an idle host handles a message at once. That halves the events of a
-    /// heartbeat.
-    #[inline(always)]
-    pub(super) fn receive_stack_message(
-        &mut self,
-        node: NodeId,
-        flight: FlightKey,
-        kernel: &mut Kernel,
-    ) {
-        if self.nodes.len() >= AT_ONCE_FROM_NODES
-            && let Some(host) = &mut self.nodes[node.index()].host
-            && host.cpu.run_at_once(kernel.now(), host.stack_cpu, Class::Stack)
-        {
-            return self.feed_message(node, flight, kernel);
-        }
-        self.feed_through_cpu(node, Task::Deliver(flight), kernel);
     }
 
     /// A task of the stack has had its CPU time.
@@ -256,7 +233,7 @@ impl<M: Machine> World<M> {
         }
 
         if let Some(preloader) = self.preloader {
-            self.preload_receivers(preloader, node, &effects);
+            self.preload_receivers(preloader, node, &effects, kernel);
         }
         for effect in effects.drain(..) {
             match effect {
