@@ -250,8 +250,7 @@ impl Shop {
             let values = |key| [wanted, found].map(|inputs| acting(inputs, place, key));
             // To retry errors includes status 503.
             let retries_errors = values("retry.errors").contains(&Some(Value::Switch(true)));
-            // If only one side retries, the attempts are the difference.
-            let has_no_retry = values("retry.attempts").contains(&Some(Value::Integer(1)));
+            let has_no_retry = values("retry.attempts") == [Some(Value::Integer(1)); 2];
             let matters = |key: &str| !(has_no_retry && needs_a_retry(wanted.stack(), key));
             for key in keys.iter().filter(|key| place.admits(key) && matters(key)) {
                 let [wanted, found] = values(key);
