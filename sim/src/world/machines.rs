@@ -4,7 +4,8 @@
 //! Each input costs CPU time on its host (`host.stack_cpu`, 5 µs by default) in the services' run
 //! queue, and a reading of the host costs 50 µs. Its writes use the same disk, and a work
 //! probe costs as much as a request. CPU time and bytes are counted for health, supervisor, breaker
-//! and overload; shipped state counts as service traffic.
+//! and overload; shipped state counts as service traffic. An idle host counts the time of a message,
+//! but does not wait for it.
 
 use hms_machine::{
     AgentEvent, AgentId, Component, Context, Duration, Effect, Input, Machine, Message, NodeId,
@@ -51,6 +52,22 @@ impl<M: Machine> World<M> {
             }
             None => self.run_stack_task(node, task, kernel),
         }
+    }
+
+    /// An idle host handles a message at once. That halves the events of a heartbeat.
+    #[inline(always)]
+    pub(super) fn receive_stack_message(
+        &mut self,
+        node: NodeId,
+        flight: FlightKey,
+        kernel: &mut Kernel,
+    ) {
+        if let Some(host) = &mut self.nodes[node.index()].host
+            && host.cpu.run_at_once(kernel.now(), host.stack_cpu, Class::Stack)
+        {
+            return self.feed_message(node, flight, kernel);
+        }
+        self.feed_through_cpu(node, Task::Deliver(flight), kernel);
     }
 
     /// A task of the stack has had its CPU time.
@@ -233,7 +250,7 @@ impl<M: Machine> World<M> {
         }
 
         if let Some(preloader) = self.preloader {
-            self.preload_receivers(preloader, node, &effects, kernel);
+            self.preload_receivers(preloader, node, &effects);
         }
         for effect in effects.drain(..) {
             match effect {

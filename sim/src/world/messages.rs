@@ -2,7 +2,7 @@
 
 use hms_machine::{Instant, Machine, Message, NodeId, Purpose};
 
-use super::event::{Event, Flight, FlightKey, Payload, Task};
+use super::event::{Event, Flight, FlightKey, Payload};
 use super::retransmission::{Lost, ordinal};
 use super::{Detail, Kernel, TraceKind, World};
 use crate::network::{Class, DropReason, Envelope, Fate, MessageKey};
@@ -153,7 +153,7 @@ impl<M: Machine> World<M> {
         }
 
         match flight.payload {
-            Payload::Stack(_) => self.feed_through_cpu(to, Task::Deliver(key), kernel),
+            Payload::Stack(_) => self.receive_stack_message(to, key, kernel),
             Payload::Request(request) => {
                 self.drop_packet(key);
                 self.handle_request(to, from, request, kernel);

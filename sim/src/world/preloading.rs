@@ -8,7 +8,7 @@ use std::hint::black_box;
 use hms_machine::{Effect, Machine, NodeId};
 use smallvec::SmallVec;
 
-use super::{Kernel, World};
+use super::World;
 
 /// Reads what these machines will need for a message of this node.
 pub type Preloader<M> = fn(&[&M], NodeId);
@@ -31,7 +31,6 @@ impl<M: Machine> World<M> {
         preloader: Preloader<M>,
         from: NodeId,
         effects: &[Effect<M::Message>],
-        kernel: &Kernel,
     ) {
         let mut machines = SmallVec::<[&M; RECEIVERS_MAX]>::new();
         let mut hosts = SmallVec::<[_; RECEIVERS_MAX]>::new();
@@ -51,7 +50,6 @@ impl<M: Machine> World<M> {
 
         for host in &hosts {
             read ^= host.stack_cpu.as_nanos() ^ host.cpu.preload();
-            read ^= u64::from(kernel.timer_deadline(host.cpu_timer).is_some());
         }
         black_box(read);
         preloader(&machines, from);

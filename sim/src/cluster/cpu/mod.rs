@@ -21,7 +21,8 @@
 //! changes of speed, and a task ends at the first whole nanosecond at which all its work is done,
 //! never before. So a task that runs at one rate all the time occupies a core for ⌈demand / (speed
 //! × share)⌉ ns, however often it was interrupted. Events at equal instants are ordered without a
-//! random draw: completions before slice ends, both in the order of submission.
+//! random draw: completions before slice ends, both in the order of submission. Only a task of
+//! [`Cpu::run_at_once`] ends early, and occupies no core.
 
 use std::collections::VecDeque;
 
@@ -32,6 +33,9 @@ pub use super::usage::{Class, TimeUsed};
 
 /// "No event" as an instant.
 const NEVER: u64 = u64::MAX;
+/// The longest task that may end at once: twice the default time of an input of the stack, and far
+/// below the latency of a network. On a slow core the same input takes its time.
+const BRIEF: Duration = Duration::from_micros(10);
 
 /// The cores of one host; `T` says what the caller does when a task is done.
 #[derive(Clone, Debug)]
@@ -40,6 +44,8 @@ pub struct Cpu<T> {
     rate: Rate,
     used: TimeUsed,
     paused_at: Option<u64>,
+    /// When the last task that ran at once would have ended. A burst queues from its second task on.
+    brief_until: Instant,
     /// At most `cores`, in no order.
     running: Vec<Running<T>>,
     /// Done, and not yet taken by the caller.
@@ -110,6 +116,7 @@ impl<T> Cpu<T> {
             now: 0,
             next: NEVER,
             paused_at: None,
+            brief_until: Instant::ZERO,
             next_sequence: 0,
             running: Vec::new(),
             waiting: VecDeque::new(),
@@ -135,6 +142,24 @@ impl<T> Cpu<T> {
             return;
         }
         self.enqueue(task());
+    }
+
+    /// Counts a task as done now, if it is brief and the host has nothing else to do. Otherwise it
+    /// returns false, and the task has to be [submitted](Cpu::submit).
+    #[inline]
+    pub fn run_at_once(&mut self, now: Instant, demand: Duration, class: Class) -> bool {
+        let is_idle = self.running.is_empty()
+            && self.finished.is_empty()
+            && self.paused_at.is_none()
+            && self.brief_until <= now;
+        let time = Duration::from_nanos(self.rate.nanos(Work::of(demand)));
+        if !is_idle || time > BRIEF {
+            return false;
+        }
+
+        self.brief_until = now.saturating_add(time);
+        self.used[class] += time;
+        true
     }
 
     #[inline(never)]
@@ -284,7 +309,7 @@ impl<T> Cpu<T> {
     /// Reads what a new task will need, and returns a meaningless number.
     #[inline]
     pub(crate) fn preload(&self) -> u64 {
-        (self.running.len() ^ self.waiting.len()) as u64
+        (self.running.len() ^ self.finished.len()) as u64
     }
 
     /// Puts a task on a free core; says when it will be done.

@@ -405,3 +405,21 @@ fn naive_round_robin(list: &[Arrival], cores: usize, quantum: u64) -> Vec<(usize
     }
     ends
 }
+
+#[test]
+fn only_a_brief_task_on_an_idle_host_runs_at_once_and_its_time_counts() {
+    let at = |micros| Instant::ZERO + Duration::from_micros(micros);
+    let brief = Duration::from_micros(5);
+    let mut cpu = Cpu::new(2, 1.0, Duration::from_millis(10));
+
+    assert!(cpu.run_at_once(at(0), brief, Class::Stack));
+    assert_eq!((cpu.next(), cpu.used(at(0)).stack), (None, brief));
+    assert!(!cpu.run_at_once(at(4), brief, Class::Stack), "the first would still run");
+    assert!(!cpu.run_at_once(at(5), brief * 3, Class::Stack), "too long");
+
+    cpu.pause(at(10));
+    assert!(!cpu.run_at_once(at(10), brief, Class::Stack), "paused");
+    cpu.resume(at(20));
+    cpu.submit(at(20), (), brief, Class::Service);
+    assert!(!cpu.run_at_once(at(21), brief, Class::Stack), "busy");
+}
