@@ -78,6 +78,12 @@ impl Connections {
         self.used.get(position).is_none_or(|used| *used < per_replica && self.total < per_service)
     }
 
+    /// Whether every replica can.
+    #[inline]
+    pub fn all_have_room(&self) -> bool {
+        (0..self.used.len()).all(|position| self.has_room(position))
+    }
+
     /// An attempt goes to the replica.
     pub fn acquire(&mut self, position: usize) {
         if let Some(used) = self.used.get_mut(position) {

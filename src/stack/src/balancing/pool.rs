@@ -231,11 +231,11 @@ impl Pool {
             && !constraints.other_zone
             && constraints.connected.is_none()
             && view.balancing.takes_any(constraints.previous)
-            && view.routes.all_healthy(self.service)
+            && (!view.balancing.discovery || view.routes.all_healthy(self.service))
             && self.outliers.ejected() == 0
             && self.active.all_up()
             && self.passive.all_up()
-            && !self.connections.is_limited()
+            && self.connections.all_have_room()
     }
 
     /// The replicas for an attempt of a caller in `zone`. `is_blocked`: a replica's breaker is open.
@@ -257,9 +257,10 @@ impl Pool {
                 Capacity::Exhausted => self.outliers.probe_all(Duration::ZERO, now),
             }
         }
-        let worst = self.worst_eligible(previous, view, now);
         // A connection outlasts its endpoint.
         let knows_tiers = balancing.discovery && connected.is_none();
+        let worst =
+            if knows_tiers { self.worst_eligible(previous, view, now) } else { Tier::Healthy };
         let mut candidates = Candidates::default();
         for (position, replica) in self.replicas(routes) {
             let tier = if knows_tiers { routes.tier(replica) } else { Tier::Healthy };

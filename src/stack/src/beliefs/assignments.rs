@@ -128,6 +128,7 @@ impl Assignments {
     }
 
     /// Where an agent is to run.
+    #[inline]
     pub(crate) fn node_of(&self, agent: AgentId) -> NodeId {
         // Fast path: most clusters have moved nothing most of the time.
         if self.moves.agents.is_empty() {

@@ -62,6 +62,12 @@ pub(super) struct Deadlines {
 }
 
 impl Deadlines {
+    /// Whether anything but the failure detector is due.
+    #[inline]
+    pub(super) fn has_more_than_watch(&self, now: Instant) -> bool {
+        self.calls.min(self.others) <= Earliest::of(Some(now))
+    }
+
     #[inline]
     pub(super) fn first(&self) -> Option<Instant> {
         self.watch.min(self.calls).min(self.others).get()
@@ -71,7 +77,8 @@ impl Deadlines {
 /// Whether the handler of an input stores the deadlines that it moves, if it moves any.
 pub(super) fn are_kept_by(input: &Input<StackMessage>) -> bool {
     match input {
-        Input::Call(_)
+        Input::Timeout
+        | Input::Call(_)
         | Input::CallEnded(_)
         | Input::Request(_)
         | Input::RequestEnded { .. }

@@ -90,7 +90,7 @@ use crate::supervisor::recovery::Recovery;
 use crate::supervisor::state::States;
 use callers::Callers;
 use cluster_view::ClusterView;
-use deadlines::Deadlines;
+use deadlines::{Deadlines, Earliest};
 use life::{Life, TRIAL};
 use requests::Requests;
 use scaling::Scaling;
@@ -454,36 +454,13 @@ impl Node {
         }
 
         if is_due(self.watch.deadline()) {
-            let hung: Vec<_> = self.recovery.hung().collect();
-            hung.iter().for_each(|agent| self.requests.note_stall(*agent));
-            self.peers.note_hung(self.id, &hung);
+            let has_news = self.on_watch_timeout(cx);
 
-            let load = self.requests.host_load(now);
-            let shedding = self.requests.shedding(now);
-            self.peers.loads.record(self.id, load, now);
-            self.peers.loads.record_shedding(&shedding, &self.directory, now);
-            self.find_cut_off(now);
-
-            // The status is a closure, because this timeout may come without a heartbeat being due.
-            let digest = self.assignments.digest();
-            let status = || Beat {
-                incarnation: self.life.incarnation,
-                ready: self.recovery.ready().collect(),
-                degraded: self.health_checks.degraded().is_some(),
-                moves: digest,
-                load,
-                shedding,
-                hung,
-                cut_off: self.peers.failed_links.cut_off_at(self.id).to_vec(),
-                ..Beat::default()
-            };
-            let news = self.watch.on_timeout(&self.configuration.health, &self.peers, status, cx);
-            self.handle_detector_news(news, cx);
-
-            if let Watch::Swim(_, gossip) = &mut self.watch
-                && let Some(node) = gossip.disagrees(digest, self.directory.hosts() as u32, now)
-            {
-                cx.send(node, StackMessage::Moves(Arc::clone(self.assignments.moves())));
+            // Most timeouts only send a heartbeat.
+            if !has_news && !self.deadlines.has_more_than_watch(now) {
+                self.deadlines.watch = Earliest::of(self.watch.deadline());
+                self.deadlines.is_calm = self.is_calm();
+                return;
             }
         }
 
@@ -511,6 +488,46 @@ impl Node {
             let (calls, view) = self.calls_and_view();
             calls.on_timeout(view, cx);
         }
+        self.update_deadlines();
+    }
+
+    /// Sends a heartbeat if it is due, and looks for silent peers. Returns whether it has found
+    /// anything new.
+    fn on_watch_timeout(&mut self, cx: &mut Cx<'_>) -> bool {
+        let now = cx.now;
+        let hung: Vec<_> = self.recovery.hung().collect();
+        hung.iter().for_each(|agent| self.requests.note_stall(*agent));
+        self.peers.note_hung(self.id, &hung);
+
+        let load = self.requests.host_load(now);
+        let shedding = self.requests.shedding(now);
+        self.peers.loads.record(self.id, load, now);
+        self.peers.loads.record_shedding(&shedding, &self.directory, now);
+        self.find_cut_off(now);
+
+        // The status is a closure, because this timeout may come without a heartbeat being due.
+        let digest = self.assignments.digest();
+        let status = || Beat {
+            incarnation: self.life.incarnation,
+            ready: self.recovery.ready().collect(),
+            degraded: self.health_checks.degraded().is_some(),
+            moves: digest,
+            load,
+            shedding,
+            hung,
+            cut_off: self.peers.failed_links.cut_off_at(self.id).to_vec(),
+            ..Beat::default()
+        };
+        let news = self.watch.on_timeout(&self.configuration.health, &self.peers, status, cx);
+        let has_news = !news.is_empty();
+        self.handle_detector_news(news, cx);
+
+        if let Watch::Swim(_, gossip) = &mut self.watch
+            && let Some(node) = gossip.disagrees(digest, self.directory.hosts() as u32, now)
+        {
+            cx.send(node, StackMessage::Moves(Arc::clone(self.assignments.moves())));
+        }
+        has_news
     }
 
     /// Runs a round of health checks.

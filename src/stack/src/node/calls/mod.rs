@@ -191,7 +191,7 @@ impl Calls {
             connected: cx.call_site().and_then(|site| site.connected),
             other_zone: std::mem::take(&mut open.other_zone),
         };
-        if callee.pool.connections.is_limited() {
+        if !callee.pool.connections.all_have_room() {
             let candidates = callee.candidates(&constraints, &self.breakers, view, cx.now);
             if candidates.saturated && !candidates.any_eligible() {
                 return self.enqueue(call, view, cx);
