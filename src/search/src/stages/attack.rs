@@ -20,7 +20,7 @@ use crate::genes::space::Changes;
 use crate::plan::budget::SUSPECTS;
 use crate::rating::screening::{FaultRise, Stall};
 use crate::rating::trials::Trials;
-use crate::stress::counter_cases::{SERVICES_MAX, counter_cases};
+use crate::stress::counter_cases::{SERVICES_MAX, at_level, counter_cases};
 use crate::stress::exploration::Exploration;
 use crate::stress::faults::{Fault, FaultSpace, Faults, Site, with_fault};
 
@@ -127,11 +127,20 @@ impl StressFinding {
     }
 }
 
+/// The faults that an attack screens.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Breadth {
+    /// Those that are known to punish the candidate's changes. They find most harm.
+    CounterCases,
+    All,
+}
+
 /// The faults under which a candidate seems worse than the baseline, the worst first, and how many
 /// were tried.
 pub(crate) fn find_weaknesses(
     trials: &mut Trials<'_>,
     candidate: &Changes,
+    breadth: Breadth,
 ) -> Result<(Vec<Faults>, usize), Stopped> {
     let plan = trials.plan;
     let space = &plan.faults;
@@ -143,15 +152,21 @@ pub(crate) fn find_weaknesses(
     let scenario = plan.inputs().stated_scenario();
     let episodes =
         scenario.episodes.as_ref().filter(|_| scenario.services.len() <= SERVICES_SAMPLED);
+    let review_lacks =
+        |site: Site| episodes.is_none_or(|episodes| !is_reviewed(site.kind, episodes));
     let mut sites: Vec<Site> = space.sites.clone();
-    sites.retain(|site| episodes.is_none_or(|episodes| !is_reviewed(site.kind, episodes)));
+    sites.retain(|site| review_lacks(*site));
+
+    // Only an attack looks for the length of a stall, or the strength of a delay, that hurts most.
+    let mut counter_cases = counter_cases(space, &plan.space, candidate);
+    counter_cases.retain(|fault| review_lacks(fault.site) || at_level(fault.site, 1).is_some());
 
     // Services that the candidate does not change are attacked last.
     sites.shared_sort_by_key(|site| !site.service().is_none_or(is_changed));
 
     let rng = Rng::new(plan.seeds.gate.derive("evolve/attack", 0), 1);
-    let mut exploration = Exploration::new(space, &sites, plan.method.attack_faults, rng);
-    let counter_cases = counter_cases(space, &plan.space, candidate);
+    let others = if breadth == Breadth::All { plan.method.attack_faults } else { 0 };
+    let mut exploration = Exploration::new(space, &sites, others, rng);
     exploration.begin_with(counter_cases.clone());
     exploration.batch = plan.method.attack_batch;
 

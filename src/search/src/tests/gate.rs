@@ -17,7 +17,7 @@ use crate::plan::tolerance::{Evidence, Tolerance};
 use crate::rating::rate;
 use crate::rating::screening::Stall;
 use crate::rating::trials::Trials;
-use crate::stages::attack::find_weaknesses;
+use crate::stages::attack::{Breadth, find_weaknesses};
 use crate::stages::{Run, Surroundings};
 use crate::stress::counter_cases::{PASSING_LEVELS, at_level};
 use crate::stress::faults::{Fault, LEVELS, Site};
@@ -83,7 +83,8 @@ fn the_bisection_finds_the_length_of_a_stall_that_hurts_most() {
 #[test]
 fn a_restart_that_a_spare_replica_hides_is_found_without_that_replica() {
     let plan = plan(2);
-    let found = with_trials(&plan, |mut trials| find_weaknesses(&mut trials, &hasty(&plan)));
+    let found =
+        with_trials(&plan, |mut trials| find_weaknesses(&mut trials, &hasty(&plan), Breadth::All));
     let worst = &found.unwrap().0[0];
 
     let kinds = Vec::from_iter(worst.iter().map(|fault| fault.site.kind));

@@ -17,7 +17,7 @@ use crate::rating::hazard::Hazard;
 use crate::rating::screening::Stall;
 use crate::rating::trials::{HarmedTrial, Variant};
 use crate::stages::Run;
-use crate::stages::attack::{StressFinding, StressTest, find_weaknesses};
+use crate::stages::attack::{Breadth, StressFinding, StressTest, find_weaknesses};
 
 /// The cases that a site runs at first, if a single case shows harm there.
 const SITE_CASES_FIRST: usize = 6;
@@ -138,13 +138,33 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// The stress test: searches for faults under which the candidate is worse than the baseline.
-    /// Then tests these, and the faults that have rejected earlier candidates.
+    /// The stress test. A candidate that fails in its own counter-cases meets no other faults,
+    /// since its repair would have to meet them again.
     pub(super) fn check_under_stress(&mut self) -> Result<(), Stopped> {
+        let earlier_objections = self.guard.objections.len();
+        let mut test = self.attack(Breadth::CounterCases)?;
+        if self.guard.objections.len() == earlier_objections || !self.guard.wants_another() {
+            self.guard.objections.truncate(earlier_objections);
+            test = self.attack(Breadth::All)?;
+        }
+
+        // Where the scenario's own faults are assumed, those of the stress test are as likely.
+        let is_family = self.trials.criteria().family.is_some();
+        let is_warning = |setback: &&Setback| is_family || setback.severity == Severity::Harm;
+        let worst = test.worst().and_then(|finding| finding.setback.as_ref());
+        self.guard.setbacks.extend(worst.filter(is_warning).cloned());
+        self.guard.stress = Some(test);
+        Ok(())
+    }
+
+    /// Searches for faults under which the candidate is worse than the baseline. Then tests these,
+    /// and the faults that have rejected earlier candidates.
+    fn attack(&mut self, breadth: Breadth) -> Result<StressTest, Stopped> {
         let plan = self.plan;
         let candidate = &self.guard.checked;
-        let (mut suspects, tried) =
-            self.trials.at(plan.sizes.search, |trials| find_weaknesses(trials, candidate))?;
+        let (mut suspects, tried) = self
+            .trials
+            .at(plan.sizes.search, |trials| find_weaknesses(trials, candidate, breadth))?;
 
         let added = self.guard.rejecting_faults.clone();
         suspects.retain(|faults| !added.contains(faults));
@@ -194,16 +214,6 @@ impl Run<'_> {
             second.is_worse.cmp(&first.is_worse).then(second.rise().total_cmp(&first.rise()))
         });
         findings.truncate(STRESS_FINDINGS_MAX);
-
-        // Where the scenario's own faults are assumed, those of the stress test are as likely.
-        let is_family = self.trials.criteria().family.is_some();
-        let is_warning = |setback: &&Setback| is_family || setback.severity == Severity::Harm;
-        let worst = findings
-            .first()
-            .filter(|finding| finding.is_worse)
-            .and_then(|finding| finding.setback.as_ref());
-        self.guard.setbacks.extend(worst.filter(is_warning).cloned());
-        self.guard.stress = Some(StressTest { tried, cases: findings });
-        Ok(())
+        Ok(StressTest { tried, cases: findings })
     }
 }
