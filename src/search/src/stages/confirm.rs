@@ -19,6 +19,7 @@ use crate::plan::method::Check;
 use crate::plan::seeds::{CASES_MIN, Sample};
 use crate::plan::tolerance::{Evidence, Tolerance};
 use crate::rating::hazard::Hazard;
+use crate::rating::rate_one;
 use crate::rating::scoring::Scoring;
 use crate::rating::trials::BASELINE;
 
@@ -92,7 +93,8 @@ impl Run<'_> {
 
         let watched = count.max(plan.seeds.held_out_watched);
         let all = plan.seeds.held_out(self.winner(), self.effort.earlier_verdicts, watched);
-        let (seeds, further) = all.split_at(count);
+        let count = if self.is_futile(&all[..count])? { plan.seeds.held_out_min } else { count };
+        let (seeds, further) = all[..count.max(plan.seeds.held_out_watched)].split_at(count);
         let sample = Sample::new(seeds, &seeds[..plan.seeds.held_out_others]);
         self.run_held_out(sample, further)?;
 
@@ -141,6 +143,23 @@ impl Run<'_> {
             self.effort.ended = SearchEnd::Time;
         }
         needed.min(in_time)
+    }
+
+    /// Whether a long verdict at full size ends after its fewest cases, because the winner has not
+    /// gained anything in them. Such a stop confirms nothing, so the test keeps its level.
+    fn is_futile(&mut self, seeds: &[Seed]) -> Result<bool, Stopped> {
+        let plan = self.plan;
+        if !plan.sizes.are_scaled() || seeds.len() <= plan.seeds.held_out_min {
+            return Ok(false);
+        }
+
+        let winner = self.winner().clone();
+        let scoring = self.scoring_of_gains();
+        let first = Sample::new(&seeds[..plan.seeds.held_out_min], &[]);
+        let rated = self
+            .trials
+            .at(plan.sizes.verdict, |trials| rate_one(trials, &scoring, &winner, first))?;
+        Ok(rated.gain < 0.0)
     }
 
     /// Runs the trials of the verdict in one batch, since each batch takes as long as its longest
