@@ -267,22 +267,26 @@ impl<M: Machine> World<M> {
         if call.counts() { self.recorder.reasons.tally(call.service(), call.started) } else { None }
     }
 
-    /// Gives the caller's node an input about a call.
+    /// Gives the caller's node an input about a call. Returns [`Context::failures_in_a_row`].
     #[inline(always)]
     fn feed_call_input(
         &mut self,
         key: CallKey,
         input: impl FnOnce(&mut Context<'_, M::Message>) -> Input<M::Message>,
         kernel: &mut Kernel,
-    ) {
+    ) -> u32 {
         let call = &self.calls[key];
         let node = call.node;
         let site = call.machine.site(kernel.now(), &self.streams);
         self.charge_call(node);
+
+        let mut failures_in_a_row = 0;
         self.drive(node, InputCost::Fixed, kernel, |machine, cx| {
             cx.set_call_site(site);
             machine.handle(input(cx), cx);
+            failures_in_a_row = cx.failures_in_a_row();
         });
+        failures_in_a_row
     }
 
     /// CPU time that the stack of a host spends on one step of a call or request; it is worked off
@@ -498,8 +502,8 @@ impl<M: Machine> World<M> {
         let ending = AttemptEnding { call: call_id(key), ordinal, outcome: seen, origin };
         let destinations = call.machine.destinations();
         let Some((attempt, end)) = call.machine.end(ending, now, local_deadline) else { return };
-        let footprint = call.footprint(&mut self.recorder.footprint);
-        footprint.note_attempt(end.attempt, end.elapsed, seen, origin);
+        let is_in_time = now < call.machine.spec().deadline;
+        call.footprint(&mut self.recorder.footprint).note_attempt(&end, is_in_time);
         for (agent, other) in destinations.into_iter().flatten() {
             if end.last || other == ordinal {
                 self.note_attempt_over(agent);
@@ -512,7 +516,10 @@ impl<M: Machine> World<M> {
             cx.set_attachment(attachment);
             Input::CallEnded(end)
         };
-        self.feed_call_input(key, input, kernel);
+        let failures_in_a_row = self.feed_call_input(key, input, kernel);
+        let most = &mut self.recorder.footprint[end.service.index()].most_failures_in_a_row;
+        *most = failures_in_a_row.max(*most);
+
         if outcome == CallOutcome::Ok {
             self.end_call(key, if degraded { Ending::Degraded } else { Ending::Succeeded }, kernel);
         } else if rejected {

@@ -3,7 +3,7 @@
 //!
 //! It covers the warm-up too. Nothing in a run reads it.
 
-use hms_machine::{AgentId, CallOutcome, Duration, Instant, Machine, Origin, ServiceId};
+use hms_machine::{AgentId, CallEnd, CallOutcome, Duration, Instant, Machine, Origin, ServiceId};
 use hms_scenario::model::Scenario;
 
 use super::World;
@@ -55,6 +55,8 @@ pub struct CallFootprint {
     pub longest_call: Duration,
     /// For each [`AttemptFailure`], the highest number of an attempt that has ended so, from 1.
     pub last_failed: [u32; AttemptFailure::ALL.len()],
+    /// The same for the timeouts that came before the deadline. No other can be retried.
+    pub last_early_timeout: u32,
     /// Whether a node has queued or refused an attempt.
     pub is_held_back: bool,
     /// Whether an attempt with a connect timeout has found its host unreachable.
@@ -74,6 +76,8 @@ pub struct ServiceFootprint {
     pub most_calls: u32,
     /// The same for the attempts at one replica.
     pub most_at_replica: u32,
+    /// The most failed calls in a row that a caller's health checks have held against a replica.
+    pub most_failures_in_a_row: u32,
     /// Whether a probe has failed, or may have timed out.
     pub has_failed_probe: bool,
     in_progress: u32,
@@ -98,19 +102,16 @@ pub(super) fn empty(scenario: &Scenario) -> Vec<ServiceFootprint> {
 }
 
 impl CallFootprint {
-    /// Notes an attempt that has ended, and its number from 0.
+    /// Notes an attempt that has ended, and whether that was before the deadline of its call.
     #[inline]
-    pub(super) fn note_attempt(
-        &mut self,
-        number: u32,
-        elapsed: Duration,
-        outcome: CallOutcome,
-        origin: Origin,
-    ) {
-        self.longest_attempt = self.longest_attempt.max(elapsed);
-        if let Some(failure) = AttemptFailure::of(outcome, origin) {
-            let last = &mut self.last_failed[failure as usize];
-            *last = (*last).max(number + 1);
+    pub(super) fn note_attempt(&mut self, end: &CallEnd, is_in_time: bool) {
+        self.longest_attempt = self.longest_attempt.max(end.elapsed);
+        let Some(failure) = AttemptFailure::of(end.outcome, end.origin) else { return };
+
+        let last = &mut self.last_failed[failure as usize];
+        *last = (*last).max(end.attempt + 1);
+        if failure == AttemptFailure::Timeout && is_in_time {
+            self.last_early_timeout = self.last_early_timeout.max(end.attempt + 1);
         }
     }
 }

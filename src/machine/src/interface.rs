@@ -325,6 +325,7 @@ pub struct Context<'a, M> {
     cpu_load: Option<f64>,
     time_needed: Duration,
     releases_worker: bool,
+    failures_in_a_row: u32,
     time_without_worker: Duration,
     consensus: Option<&'a mut Vec<ConsensusEvent>>,
     notices: Option<&'a mut Vec<Notice>>,
@@ -372,6 +373,7 @@ impl<'a, M> Context<'a, M> {
             cpu_load: None,
             time_needed: Duration::ZERO,
             releases_worker: false,
+            failures_in_a_row: 0,
             time_without_worker: Duration::ZERO,
             consensus: None,
             notices: None,
@@ -613,6 +615,17 @@ impl<'a, M> Context<'a, M> {
     /// What [`Context::set_releases_worker`] was told, or false.
     pub fn releases_worker(&self) -> bool {
         self.releases_worker
+    }
+
+    /// States, at an [`Input::CallEnded`], how many failed calls in a row the health checks now hold
+    /// against the replica. Only the records of a run read it.
+    pub fn set_failures_in_a_row(&mut self, count: u32) {
+        self.failures_in_a_row = count;
+    }
+
+    /// What [`Context::set_failures_in_a_row`] was told, or 0.
+    pub fn failures_in_a_row(&self) -> u32 {
+        self.failures_in_a_row
     }
 
     /// For drivers, at an [`Input::RequestEnded`]: how long ago the request released its worker.

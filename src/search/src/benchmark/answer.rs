@@ -102,3 +102,37 @@ impl Testbed {
         Ok(setbacks.find(is_harm).map(Setback::text))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use hms_machine::Seed;
+    use hms_study::cache::Cache;
+
+    use super::*;
+    use crate::benchmark::{FIRST_SEED, PROBLEMS, Problem};
+    use crate::plan::request::Request;
+
+    /// Searches with and without reuse, and returns how many trials were reused.
+    fn compare_with_simulation(problem: &Problem) -> u64 {
+        let testbed = Testbed::new(problem, Seed(FIRST_SEED), &Request::default()).unwrap();
+        let caches = [Cache::new(), Cache::new()];
+        let reusing = Table::new(&caches[0], 0, &|_| true).unwrap();
+        let simulating = Table::new(&caches[1], 0, &|_| true).unwrap().without_reuse();
+
+        let [first, second] = [&reusing, &simulating].map(|table| testbed.search(table).unwrap());
+        assert_eq!(first, second, "{}", problem.name);
+        assert_eq!(reusing.trials_read(), simulating.trials_read(), "{}", problem.name);
+        assert_eq!(simulating.trials_reused(), 0);
+        reusing.trials_reused()
+    }
+
+    #[test]
+    #[ignore = "long"]
+    fn every_problem_has_the_same_answer_and_figures_with_and_without_reuse() {
+        let reused: Vec<u64> = PROBLEMS.iter().map(compare_with_simulation).collect();
+        assert!(
+            reused.iter().filter(|count| **count > 0).count() > PROBLEMS.len() / 2,
+            "{reused:?}"
+        );
+    }
+}

@@ -24,6 +24,8 @@ pub enum Trigger {
     /// A threshold of failed health checks, for which only a higher value has a rule: a replica is
     /// ejected.
     FailedChecks,
+    /// As many calls to a replica fail in a row as either value allows.
+    FailedCalls,
     /// A replica is ejected.
     Ejection,
     /// It acts only by changing other settings, whose own triggers then count.
@@ -38,6 +40,10 @@ pub enum Trigger {
     Queueing,
     /// A probe fails, or a process starts.
     ProbeFailure,
+    /// A process or a host fails or seems to, or a start takes a minute.
+    Incident,
+    /// The same, or the leader has another reason to think of a move.
+    Move,
     /// A pod is deleted, or a probe has it killed.
     Termination,
     /// Pods are replaced.

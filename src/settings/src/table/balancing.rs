@@ -254,7 +254,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Counts(&[2, 3, 5, 10, 20]),
     )
-    .acts_on(Trigger::FailedAttempts)
+    .acts_on(Trigger::FailedCalls)
     .costs(In(&[Errors, ServiceStall]), In(&[Gray]))
     .switches_on(&["active_check.enabled", "active_check.observe"])
     .cures(ACTIVE)
@@ -290,5 +290,5 @@ pub(super) static ROWS: &[Setting] = &[
         .costs(In(&[Hang]), In(&[Errors, ServiceStall]))
         .cures(PASSIVE)
         .fields(&[NginxServer.at(&["max_fails"], Presence)]),
-    plain("active_check.observe").acts_on(Trigger::AnyFailure),
+    plain("active_check.observe").acts_on(Trigger::FailedCalls),
 ];

@@ -118,6 +118,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[10, 25, 50, 100, 250, 1_000]),
     )
+    .acts_on(Trigger::Incident)
     .costs(In(&[SlowCheck, Down]), In(&[Down]))
     .main()
     .heals(&[(Deciding, 1.5), (Starting, 1.0)]),
@@ -127,6 +128,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Reals(&[0.1, 0.25, 0.5, 1.0, 2.0]),
     )
+    .acts_on(Trigger::Incident)
     .costs(In(&[Stall, HostPause]), In(&[Hang, HostCrash]))
     .unit(Of("times the start-up time"))
     .main()
@@ -234,6 +236,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[50, 100, 200, 500, 1_000, 2_000, 5_000]),
     )
+    .acts_on(Trigger::Move)
     .costs(In(&[HostPause]), In(&[HostCrash]))
     .main_if(is_supervised)
     .weight(3.0)

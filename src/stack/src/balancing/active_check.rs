@@ -48,7 +48,7 @@ struct Replica {
     up: bool,
     /// Checks in a row whose result contradicts `up`.
     contrary: u32,
-    /// Failed calls in a row.
+    /// Failed calls in a row. Without `observe` they are counted, but do nothing.
     errors: u32,
     /// When the check that is under way was sent.
     sent: Option<Instant>,
@@ -77,6 +77,9 @@ impl ActiveChecks {
 
     /// Takes other parameters, but stays on or off.
     pub(crate) fn reconfigure(&mut self, new: ActiveCheckConfiguration) {
+        if !self.configuration.observe {
+            self.replicas.iter_mut().for_each(|replica| replica.errors = 0);
+        }
         self.configuration =
             ActiveCheckConfiguration { enabled: self.configuration.enabled, ..new };
     }
@@ -160,11 +163,17 @@ impl ActiveChecks {
         Some(if ok { CheckAction::Up } else { CheckAction::Down })
     }
 
+    /// The calls to a replica that have failed since its last good call or check; `None` while
+    /// checks are off.
+    pub(crate) fn failures_in_a_row(&self, position: usize) -> Option<u32> {
+        self.replicas.get(position).map(|replica| replica.errors)
+    }
+
     /// A call to the replica has succeeded or failed.
     pub fn observe(&mut self, position: usize, ok: bool) -> Option<CheckAction> {
-        let replica = self.replicas.get_mut(position).filter(|_| self.configuration.observe)?;
+        let replica = self.replicas.get_mut(position)?;
         replica.errors = if ok { 0 } else { replica.errors + 1 };
-        if replica.errors < self.configuration.error_limit {
+        if !self.configuration.observe || replica.errors < self.configuration.error_limit {
             return None;
         }
         (replica.errors, replica.contrary) = (0, 0);

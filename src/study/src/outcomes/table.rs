@@ -47,7 +47,8 @@ pub struct Table<'a> {
     /// Why the workers have stopped the trials.
     workers_error: OnceLock<String>,
     cores: Cores,
-    sources: Sources,
+    /// `None`: every trial is simulated.
+    sources: Option<Sources>,
     reused: AtomicU64,
     allowance: Mutex<Allowance>,
     /// Whether the allowance has stopped a trial.
@@ -85,7 +86,7 @@ impl<'a> Table<'a> {
             watch,
             workers: None,
             workers_error: OnceLock::new(),
-            sources: Sources::default(),
+            sources: Some(Sources::default()),
             reused: AtomicU64::new(0),
             allowance: Mutex::default(),
             is_spent: AtomicBool::new(false),
@@ -100,6 +101,12 @@ impl<'a> Table<'a> {
     #[must_use]
     pub fn with_workers(self, workers: Option<&'a dyn Workers>) -> Self {
         Table { workers, ..self }
+    }
+
+    /// The same without reuse, for tests which show that no result depends on it.
+    #[must_use]
+    pub fn without_reuse(self) -> Self {
+        Table { sources: None, ..self }
     }
 
     /// Why the workers could not run a trial, if that is the cause of a [`Stopped`].
@@ -283,7 +290,7 @@ impl<'a> Table<'a> {
     ) -> Option<Measured> {
         let mut footprint = None;
         let measured = self.cache.get(id, || {
-            if let Some(source) = self.sources.find(inputs, size) {
+            if let Some(source) = self.sources.as_ref().and_then(|all| all.find(inputs, size)) {
                 self.reused.fetch_add(1, Ordering::Relaxed);
                 return self.cache.peek(&source).filter(|_| watch(Step::Ended));
             }
@@ -294,8 +301,8 @@ impl<'a> Table<'a> {
         })?;
 
         // Only now can others find its reading.
-        if let Some(footprint) = footprint {
-            self.sources.add(inputs, size, id.to_owned(), footprint);
+        if let Some((sources, footprint)) = self.sources.as_ref().zip(footprint) {
+            sources.add(inputs, size, id.to_owned(), footprint);
         }
         Some(measured)
     }

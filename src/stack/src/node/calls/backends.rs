@@ -99,10 +99,14 @@ impl Calls {
         let retried = !ok && self.open.contains_key(&end.call);
         // HAProxy retries a response before it looks at it; only a failed connection counts first
         // (`http_wait_for_response`).
-        if (!retried || end.outcome == CallOutcome::Refused)
-            && callee.pool.active.observe(position, ok).is_some()
-        {
-            record_health(end.agent, Some(Cause::Errors), cx);
+        if !retried || end.outcome == CallOutcome::Refused {
+            let active = &mut callee.pool.active;
+            if !ok && let Some(before) = active.failures_in_a_row(position) {
+                cx.set_failures_in_a_row(before + 1);
+            }
+            if active.observe(position, ok).is_some() {
+                record_health(end.agent, Some(Cause::Errors), cx);
+            }
         }
         let failed = match end.outcome {
             CallOutcome::Ok => false,

@@ -1,11 +1,17 @@
 //! What a simulated trial has come near, from the simulator's record and from its trace.
 
-use hms_machine::{AgentId, Cause, Duration, Record};
+use std::collections::BTreeMap;
+
+use hms_machine::change::Notice;
+use hms_machine::{AgentId, Cause, Duration, Instant, Record};
 use hms_scenario::model::{Abandoned, FaultKind};
 use hms_sim::services::placement::Placement;
-use hms_sim::world::{AttemptFailure, CallFootprint, load_begins};
-use hms_trial::{Outcome, TraceKind, Trial};
+use hms_sim::world::{AttemptFailure, CallFootprint, NoticeRow, load_begins};
+use hms_trial::{Outcome, TraceKind, TraceRow, Trial};
 use serde::{Deserialize, Serialize};
+
+/// No supervisor gives up a start within a minute. Half of that leaves room for the drift of clocks.
+const QUICK_START: Duration = Duration::from_secs(30);
 
 /// The footprint of a trial.
 #[derive(Debug, Serialize, Deserialize)]
@@ -16,6 +22,9 @@ pub(in crate::outcomes) struct Footprint {
     /// Whether all calls pass proxies without a host, whose timers are never late.
     pub(super) has_shared_proxy: bool,
     pub(super) has_drain: bool,
+    /// See [`Trigger::Incident`](hms_settings::Trigger::Incident), and the next trigger.
+    pub(super) has_incident: bool,
+    pub(super) may_move: bool,
 }
 
 /// The footprint of a service.
@@ -26,6 +35,8 @@ pub(super) struct Service {
     /// The most calls in progress, and the most attempts at one replica.
     pub(super) most_calls: u32,
     pub(super) most_at_replica: u32,
+    /// The most failed calls in a row that health checks have held against a replica.
+    pub(super) most_failures_in_a_row: u32,
     /// Whether its own calls end with the deadline of their request.
     pub(super) passes_deadlines_on: bool,
     pub(super) is_external: bool,
@@ -45,6 +56,7 @@ pub(super) struct Calls {
     pub(super) longest_attempt: u64,
     pub(super) longest_call: u64,
     last_failed: [u32; AttemptFailure::ALL.len()],
+    pub(super) last_early_timeout: u32,
     pub(super) is_held_back: bool,
     pub(super) is_unreachable: bool,
     pub(super) has_read_deadline: bool,
@@ -52,10 +64,15 @@ pub(super) struct Calls {
 }
 
 impl Footprint {
-    /// `None` if the stack can change during the run, or a script decides: either may read anything.
+    /// `None` if the stack has changed or planned during the run, or a script decides: each of
+    /// these may read anything.
     pub(in crate::outcomes) fn of(trial: &Trial, outcome: &Outcome) -> Option<Footprint> {
         let Trial { scenario, stack, .. } = trial;
-        if stack.rollout.enabled || stack.script.is_some() {
+        let faults = || outcome.schedule.faults.iter().map(|fault| &fault.kind);
+        let is_change = |row: &NoticeRow| matches!(row.notice, Notice::Plan(_) | Notice::Step(..));
+        let has_changed = outcome.recorder.notices.iter().any(is_change)
+            || faults().any(|kind| kind.push().is_some());
+        if (stack.rollout.enabled && has_changed) || stack.script.is_some() {
             return None;
         }
 
@@ -64,6 +81,7 @@ impl Footprint {
             calls: recorded.calls.iter().map(Calls::new).collect(),
             most_calls: recorded.most_calls,
             most_at_replica: recorded.most_at_replica,
+            most_failures_in_a_row: recorded.most_failures_in_a_row,
             passes_deadlines_on: service.server.when_abandoned() != Abandoned::Continue,
             is_external: service.external,
             // The timeout of a probe is also that of its questions to other services.
@@ -72,15 +90,17 @@ impl Footprint {
             has_kill: false,
             has_other_pods: false,
         });
-        let faults = || outcome.schedule.faults.iter().map(|fault| &fault.kind);
         let shares_proxy =
             |service: &hms_scenario::model::Service| service.server.deployment.shares_proxy;
 
+        let has_incident = has_incident(trial, outcome);
         let mut footprint = Footprint {
             services: services.collect(),
             has_plain_servers: !servers_read_deadlines(trial) && !faults().any(moves_clocks),
             has_shared_proxy: scenario.services.iter().all(shares_proxy),
             has_drain: faults().any(|kind| *kind == FaultKind::Drain),
+            has_incident,
+            may_move: has_incident || may_move(trial, outcome),
         };
         footprint.add_events_of_replicas(trial, outcome);
         Some(footprint)
@@ -123,6 +143,58 @@ impl Footprint {
     }
 }
 
+/// Whether a supervisor has had anything to decide but the first starts.
+fn has_incident(Trial { scenario, .. }: &Trial, outcome: &Outcome) -> bool {
+    let mut starts = BTreeMap::new();
+    for row in &outcome.recorder.trace {
+        match row.kind {
+            TraceKind::AgentStarting { agent, .. } => _ = starts.insert(agent, row.at),
+            TraceKind::AgentReady { agent, .. } => {
+                if starts.remove(&agent).is_some_and(|began| row.at - began >= QUICK_START) {
+                    return true;
+                }
+            }
+            TraceKind::AgentDown { .. } | TraceKind::NodeDown(_) => return true,
+            TraceKind::Stack { record, .. } if is_of_incident(record) => return true,
+            _ => {}
+        }
+    }
+
+    // A disk that seems to fail holds up the starts of replicas with state.
+    let end = Instant::ZERO + scenario.run.duration;
+    starts.values().any(|began| end - *began >= QUICK_START)
+        || scenario.services.iter().any(|service| service.journal.is_some())
+}
+
+fn is_of_incident(record: Record) -> bool {
+    matches!(
+        record,
+        Record::Suspected(_)
+            | Record::AgentFailed { .. }
+            | Record::AgentDegraded { cause: Cause::Hang, .. }
+            | Record::NodeDegraded { .. }
+            | Record::RecoveryStarted { .. }
+            | Record::RecoveryHeld(_)
+            | Record::RecoveryWithdrawn(_)
+            | Record::Moved { .. }
+    )
+}
+
+/// Whether a leader may have called the roll, or got a report or a request, without an incident.
+fn may_move(Trial { scenario, stack, .. }: &Trial, outcome: &Outcome) -> bool {
+    let recorder = &outcome.recorder;
+    let is_report = |row: &TraceRow| {
+        matches!(
+            row.kind,
+            TraceKind::Stack { record: Record::Breaker { .. } | Record::AgentDegraded { .. }, .. }
+        )
+    };
+    !stack.coordination.enabled
+        || !scenario.cluster.changes.is_empty()
+        || recorder.updates.len() + recorder.deletions.len() + recorder.scalings.len() > 0
+        || recorder.trace.iter().any(is_report)
+}
+
 /// Whether anything at a replica reads the deadlines of its requests while they are not due.
 fn servers_read_deadlines(Trial { scenario, stack, .. }: &Trial) -> bool {
     let mut overridden = stack.overrides.settings().map(|(_, name, _)| name);
@@ -147,6 +219,7 @@ impl Calls {
             longest_attempt: recorded.longest_attempt.as_nanos(),
             longest_call: recorded.longest_call.as_nanos(),
             last_failed: recorded.last_failed,
+            last_early_timeout: recorded.last_early_timeout,
             is_held_back: recorded.is_held_back,
             is_unreachable: recorded.is_unreachable,
             has_read_deadline: recorded.has_read_deadline,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use hms_machine::{CallSource, Duration, ServiceId};
 use hms_scenario::model::{CallPolicy, Scenario, Sidecar};
+use hms_settings::{Setting, Trigger};
 use hms_stack::balancing::RetryTarget;
 use hms_stack::overload::RetryConfiguration;
 use hms_stack::overrides::{Overrides, Settings};
@@ -19,8 +20,10 @@ const PING: CallPolicy = CallPolicy::new(Duration::MAX);
 /// All that a stack decides in the cases of one scenario. Two profiles of a scenario list the same
 /// calls and services in the same order.
 pub(super) struct Profile {
-    /// The stack without its overrides.
+    /// The stack without its overrides, and with the defaults in place of its `waits`.
     pub(super) base: Box<Configuration>,
+    /// The parameters of the whole stack that act only after an incident.
+    pub(super) waits: Settings,
     pub(super) calls: Vec<Call>,
     pub(super) services: Vec<Service>,
 }
@@ -47,6 +50,8 @@ pub(super) struct NodeRules {
     /// Whether a call keeps its connection until it is retried.
     pub(super) keeps_connection: bool,
     pub(super) has_active_checks: bool,
+    /// The failed calls in a row that mark a replica as down, if any do.
+    pub(super) error_limit: Option<u32>,
     pub(super) ejects_by_latency: bool,
     /// The limits of attempts in progress: connections to a replica, connections to the service,
     /// and the bulkhead.
@@ -91,8 +96,15 @@ impl Profile {
             settings: unusual(stack.overrides.of_service(&service.name)),
             sidecar: service.server.deployment.sidecar,
         });
+
+        let is_wait =
+            |setting: &&Setting| matches!(setting.trigger, Some(Trigger::Incident | Trigger::Move));
+        let waits = || hms_settings::all().iter().filter(is_wait);
+        let defaults = waits().map(|setting| (setting.name, setting.tunable().default)).collect();
+        let base = Configuration { overrides: Overrides::default(), ..stated.clone() };
         Profile {
-            base: Box::new(Configuration { overrides: Overrides::default(), ..stated.clone() }),
+            base: Box::new(base.with_settings(&defaults)),
+            waits: waits().map(|setting| (setting.name, usual[setting.name])).collect(),
             calls,
             services: services.collect(),
         }
@@ -142,6 +154,7 @@ impl NodeRules {
             has_retry_budget: merged.retry_budget.enabled,
             keeps_connection: merged.balancing.retry_target == RetryTarget::Same,
             has_active_checks: merged.active_check.enabled,
+            error_limit: merged.active_check.observe.then_some(merged.active_check.error_limit),
             ejects_by_latency: outlier.enabled && outlier.by_latency,
             limits: [
                 connections.enabled.then_some(connections.per_replica),

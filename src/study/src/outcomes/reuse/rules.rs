@@ -21,7 +21,10 @@ const MARGIN_ONE_IN: u64 = 100;
 /// Whether the `new` profile gives the same run as the `old` one, which has left this footprint.
 pub(super) fn is_same_run(old: &Profile, new: &Profile, footprint: &Footprint) -> bool {
     let comparison = Comparison { old, new, footprint, deadline_is_read: OnceCell::new() };
-    old.base == new.base && !comparison.calls_differ() && !comparison.services_differ()
+    !differing(&old.waits, &new.waits).any(|name| comparison.wait_acts(name))
+        && old.base == new.base
+        && !comparison.calls_differ()
+        && !comparison.services_differ()
 }
 
 struct Comparison<'a> {
@@ -48,6 +51,14 @@ impl<'a> Comparison<'a> {
             let callee = &self.footprint.services[old.callee];
             Some(Pair { old, new, seen: callee.calls[old.operation].as_ref()?, callee })
         })
+    }
+
+    fn wait_acts(&self, name: &str) -> bool {
+        match trigger_of(name) {
+            Some(Trigger::Incident) => self.footprint.has_incident,
+            Some(Trigger::Move) => self.footprint.may_move,
+            Some(_) | None => true,
+        }
     }
 
     fn calls_differ(&self) -> bool {
@@ -81,6 +92,9 @@ impl<'a> Comparison<'a> {
                 seen.is_unreachable || old.policy.connect_timeout.is_none()
             }
             Trigger::ErrorResponse => has(AttemptFailure::Error) || has(AttemptFailure::Overload),
+            Trigger::TimedOut if is_plain && old.policy.proxy == new.policy.proxy => {
+                seen.last_early_timeout > 0
+            }
             Trigger::TimedOut => has(AttemptFailure::Timeout),
             Trigger::Reset => has(AttemptFailure::Reset),
             Trigger::AnyFailure => {
@@ -90,6 +104,11 @@ impl<'a> Comparison<'a> {
             Trigger::FailedAttempts | Trigger::FailedChecks => {
                 callee.has_ejection || !self.is_raised(name, pair)
             }
+            Trigger::FailedCalls => is_reached(
+                old.node.error_limit,
+                new.node.error_limit,
+                callee.most_failures_in_a_row,
+            ),
             Trigger::Ejection => callee.has_ejection,
             Trigger::ByOthers => false,
             Trigger::Retry if is_plain => seen.is_held_back || pair.last_retried() > 0,
@@ -98,9 +117,12 @@ impl<'a> Comparison<'a> {
             Trigger::Peak => pair.reaches_a_limit(),
             Trigger::Queueing => seen.is_held_back,
             // No setting of a call has these.
-            Trigger::ProbeFailure | Trigger::Termination | Trigger::Release | Trigger::Drain => {
-                true
-            }
+            Trigger::ProbeFailure
+            | Trigger::Incident
+            | Trigger::Move
+            | Trigger::Termination
+            | Trigger::Release
+            | Trigger::Drain => true,
         }
     }
 
@@ -181,7 +203,7 @@ impl<'a> Comparison<'a> {
                 Some(Trigger::Termination) => seen.has_kill || seen.has_other_pods,
                 Some(Trigger::Release) => seen.has_other_pods,
                 Some(Trigger::Drain) => self.footprint.has_drain,
-                Some(_) | None => true,
+                Some(_) | None => self.wait_acts(name),
             };
             old != new
                 && (differing(&old.settings, &new.settings).any(acts)
@@ -241,7 +263,11 @@ impl Pair<'_> {
             AttemptFailure::Reset => retry.resets,
         };
         let retried = AttemptFailure::ALL.into_iter().filter(is_retried);
-        retried.map(|failure| self.seen.last_failed(failure)).max().unwrap_or(0)
+        let last = |failure| match failure {
+            AttemptFailure::Timeout if retry.enabled => self.seen.last_early_timeout,
+            _ => self.seen.last_failed(failure),
+        };
+        retried.map(last).max().unwrap_or(0)
     }
 
     fn uses_last_attempt(&self, is_plain: bool) -> bool {
@@ -256,7 +282,10 @@ impl Pair<'_> {
         if may_repeat_differs || !is_plain {
             return seen.has_setback();
         }
-        seen.is_held_back || self.last_retried() >= attempts_of(old).min(attempts_of(new))
+
+        // A proxy gives up a call that it has held back, but an application tries again.
+        (seen.is_held_back && !old.node.retry.enabled)
+            || self.last_retried() >= attempts_of(old).min(attempts_of(new))
     }
 
     /// Whether as many attempts were in progress as a limit that differs allows.

@@ -2,7 +2,7 @@
 
 use hms_inputs::{Inputs, Texts};
 use hms_machine::{Draw, Duration, Purpose, Seed, Streams};
-use hms_settings::{Level, Setting};
+use hms_settings::{Level, Setting, Trigger};
 use hms_stack::{Configuration, Value};
 use hms_trial::Detail;
 use hms_trial::settings::{self, Scope};
@@ -82,6 +82,7 @@ host_down = 1
 host_pause = 1
 "#;
 
+const CHILDREN_MAX: u64 = 600;
 const SERVICES: [&str; 4] = ["web", "cart", "store", "search"];
 /// The cone is that of `search`, which leaves `cart` and `store` out.
 const SIZES: [Size; 5] = [
@@ -91,14 +92,15 @@ const SIZES: [Size; 5] = [
     Size::OneIn(2),
     Size::Cone { divisor: 1, fault: 3, changed: 3 },
 ];
-/// The stacks from which parents are drawn. The last is HMS's own.
-const STACKS: [&str; 6] = [
+/// The stacks from which parents are drawn. The last two are HMS's own.
+const STACKS: [&str; 7] = [
     "extends = 'istio'",
     "extends = 'istio'\noutlier = { enabled = true, ejected_share = 0.5, consecutive = 2 }",
     "extends = 'haproxy'\nactive_check = { enabled = true, interval = '500ms' }",
     "extends = 'nginx'",
     "extends = 'kubernetes'",
     "",
+    "extends = 'full'",
 ];
 
 fn settings_with_a_rule() -> Vec<&'static Setting> {
@@ -136,6 +138,10 @@ fn draw_scope(setting: &Setting, draw: &mut Draw) -> Scope {
 
 /// The stack with a drawn value of a setting. In half of the draws, its mechanism is turned on too.
 fn with_drawn(stack: &Configuration, setting: &Setting, draw: &mut Draw) -> Configuration {
+    if matches!(setting.trigger, Some(Trigger::Incident | Trigger::Move)) {
+        return stack.with_settings(&[(setting.name, draw_value(setting, draw))].into());
+    }
+
     let scope = draw_scope(setting, draw);
     let stack = settings::with_setting(stack, &scope, setting.name, draw_value(setting, draw));
     let switch = hms_settings::setting(&format!("{}.enabled", setting.component()));
@@ -153,8 +159,8 @@ fn simulated(inputs: &Inputs, size: Size) -> String {
     format!("{:?}", values.map(|values| Reading::new(values, inputs.scenario())))
 }
 
-/// Draws so many children for each setting with a rule. A child differs from its parent in that
-/// setting, and the parent from its stack in a few others.
+/// Draws so many children for each setting with a rule, and more until one was reused. A child
+/// differs from its parent in that setting, and the parent from its stack in a few others.
 fn check_reuse(children: u64) {
     let ruled = settings_with_a_rule();
     let shops = STACKS.map(|stack| {
@@ -165,7 +171,11 @@ fn check_reuse(children: u64) {
     let mut acting = 0;
     for (position, setting) in ruled.iter().enumerate() {
         let mut reused = 0;
-        for ordinal in 0..children {
+        for ordinal in 0..CHILDREN_MAX {
+            if ordinal >= children && reused > 0 {
+                break;
+            }
+
             let purpose = Purpose::named("reuse");
             let draw = &mut Streams::new(Seed(1)).draw(purpose, position as u64, ordinal);
             let shop = shops[ordinal as usize % shops.len()].with_seed(Seed(draw.below(1 << 32)));
@@ -207,13 +217,13 @@ fn check_reuse(children: u64) {
 
 #[test]
 fn a_reused_reading_is_the_simulated_one_for_each_setting_with_a_rule() {
-    check_reuse(24);
+    check_reuse(28);
 }
 
 #[test]
 #[ignore = "long"]
 fn a_reused_reading_is_the_simulated_one_for_many_children() {
-    check_reuse(600);
+    check_reuse(CHILDREN_MAX);
 }
 
 #[test]
