@@ -14,10 +14,12 @@ use crate::plan::seeds::Sample;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::objective::refuse_if_nothing_fails;
 use crate::rating::trials::{BASELINE, Trials};
+use crate::result::recommendation::RECOMMENDATION_FILE;
 use crate::result::{files, inheritance, tables};
 use crate::stages::answer::SearchResult;
 use crate::stages::evolve::with_parts;
 use crate::stages::{Phase, Run, SearchProgress, Surroundings};
+use crate::storage::draft::Draft;
 use crate::storage::{EvolveError, Folder, Opening, TRIAL_LOG};
 
 /// A limit that is too short is answered with one that leaves the generations room too.
@@ -193,10 +195,12 @@ pub(crate) fn run_in(
     Ok(result)
 }
 
-/// Writes the table of finalists, and then the files that complete the folder.
+/// Replaces the folder's result, or leaves all of it.
 fn write_result(folder: &Path, run: &Run<'_>, result: &SearchResult) -> Result<(), EvolveError> {
-    tables::write_finalists(folder, &run.trials, &run.finalists, &run.names(), &result.front)?;
-    files::write(folder, run.plan, run.winner(), result)
+    let draft = Draft::of(folder)?;
+    tables::write_finalists(&draft.path, &run.trials, &run.finalists, &run.names(), &result.front)?;
+    files::write(&draft.path, run.plan, run.winner(), result)?;
+    Ok(draft.publish(&[RECOMMENDATION_FILE, files::RESULT_FILE])?)
 }
 
 /// Stores the result, or else the tables and the best candidate so far.

@@ -109,8 +109,7 @@ pub(crate) fn write_best_so_far(
     files::replace(&stack_path(folder, SO_FAR), text.as_bytes())
 }
 
-/// Writes the stack files, the verdict's tables and the report. `answer.json` comes last, so a
-/// search that has it has finished.
+/// Writes the stack files, the verdict's tables, the report and the answer.
 pub(crate) fn write(
     folder: &Path,
     plan: &SearchPlan,

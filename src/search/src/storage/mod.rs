@@ -11,6 +11,7 @@
 //! *.parquet  *.svg  best/*.toml  report.md  verdict.json
 //! ```
 
+pub(crate) mod draft;
 pub(crate) mod no_recommendation;
 pub(crate) mod tables;
 
@@ -25,6 +26,8 @@ use hms_study::outcomes::Stopped;
 use hms_study::runner::ThreadError;
 use thiserror::Error;
 
+/// The folder of the stack files.
+pub const BEST: &str = "best";
 const CAMPAIGN: &str = "campaign.toml";
 /// File of the baseline, from which candidates take everything that is not a gene.
 pub const BASE_STACK: &str = "base.toml";

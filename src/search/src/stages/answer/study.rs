@@ -9,8 +9,8 @@ use crate::stages::analysis::{Analysis, Baseline, OtherScenario};
 
 /// File of the report.
 pub const REPORT: &str = "report.md";
-/// Folder of the configurations that were chosen.
-pub const BEST: &str = "best";
+pub use crate::storage::BEST;
+
 /// Name in it of the recommended configuration.
 pub const RECOMMENDED: &str = "recommended";
 /// Name in it of the best configuration of a search that has not ended.
