@@ -11,6 +11,7 @@ use crate::plan::tolerance::Tolerance;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::rate;
 use crate::rating::trials::Trials;
+use crate::stages::choice::choose_among;
 use crate::stages::{Run, Surroundings};
 
 /// What a method recommends in the end; the baseline if it confirms nothing.
@@ -45,7 +46,12 @@ impl Testbed {
     pub fn answer(&self, table: &Table<'_>, best: &Candidate) -> Result<Answer, SearchError> {
         let plan = &self.plan;
         let mut run = Run::begin(Trials::new(plan, table), 0, Surroundings::quiet(&|_| Ok(())))?;
-        run.search.adopt_whole(&mut run.trials, best)?;
+
+        // Needless changes may cost more than the others gain, and would keep it from the choice.
+        let seeds = run.search.choice_seeds();
+        let pruned =
+            choose_among(&mut run.trials, &run.search.scoring, std::slice::from_ref(best), &seeds)?;
+        run.search.adopt_whole(&mut run.trials, &pruned[0].changes)?;
 
         run.perform(&[Stage::Choose, Stage::Guard, Stage::Confirm])?;
 
@@ -105,11 +111,13 @@ impl Testbed {
 
 #[cfg(test)]
 mod tests {
-    use hms_machine::Seed;
+    use hms_machine::{Duration, Seed};
+    use hms_stack::Value;
     use hms_study::cache::Cache;
 
     use super::*;
     use crate::benchmark::{FIRST_SEED, PROBLEMS, Problem};
+    use crate::genes::space::Gene;
     use crate::plan::request::Request;
 
     /// Searches with and without reuse, and returns how many trials were reused.
@@ -124,6 +132,27 @@ mod tests {
         assert_eq!(reusing.trials_read(), simulating.trials_read(), "{}", problem.name);
         assert_eq!(simulating.trials_reused(), 0);
         reusing.trials_reused()
+    }
+
+    #[test]
+    #[ignore = "takes a minute"]
+    fn needless_replicas_beside_a_cure_are_pruned_although_they_cost_more_than_it_gains() {
+        let problem = Problem::named("overload-v2").unwrap();
+        let testbed = Testbed::new(problem, Seed(FIRST_SEED), &Request::default()).unwrap();
+        let change = |name: &str, place: &str, value: Value| {
+            let is_it = |gene: &Gene| gene.setting.name == name && gene.place() == place;
+            let at = testbed.genes().iter().position(is_it).unwrap();
+            (at, testbed.genes()[at].position_of(value).unwrap())
+        };
+        let cure = change("timeout", "api → database", Value::Duration(Duration::from_secs(2)));
+        let replicas =
+            ["api", "cache", "database"].map(|at| change("replicas", at, Value::Integer(3)));
+        let candidate = Candidate::from_iter(replicas.into_iter().chain([cure]));
+
+        let cache = Cache::new();
+        let answer =
+            testbed.answer(&Table::new(&cache, 0, &|_| true).unwrap(), &candidate).unwrap();
+        assert!(answer.judgement.loss < 0.1 && !answer.advice.contains("replicas"), "{answer:?}");
     }
 
     #[test]
