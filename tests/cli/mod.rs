@@ -23,6 +23,7 @@ mod fault_grid;
 mod files;
 mod gui;
 mod healing;
+mod held_back;
 mod import;
 mod interrupt;
 mod judgement;

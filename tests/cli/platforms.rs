@@ -55,7 +55,7 @@ impl Bench {
             .count()
     }
 
-    fn under_ulimit(&self, limit: &str, line: &str) -> Ended {
+    pub(super) fn under_ulimit(&self, limit: &str, line: &str) -> Ended {
         let mut shell = Command::new("bash");
         shell.args([
             "-c",

@@ -114,6 +114,12 @@ pub fn pick(pick: &Pick, options: &SearchOptions<'_>) -> Result<SearchResult, Se
         run.guard.rejected = second_answers;
         // The figures of a campaign's generations are not measured again.
         run.perform(&stages)?;
+
+        // Only the generations meet other candidates.
+        if let Some(result) = &mut run.result {
+            result.held_back.clone_from(&findings.held_back);
+            result.failures.clone_from(&findings.failures);
+        }
         Ok(run)
     })
 }

@@ -138,6 +138,11 @@ fn changes_ui(
             commands.push(Command::Confirm(Pick { point, without: without.collect() }));
         }
     }
+    let held_back = findings.held_back.iter().map(|held_back| held_back.section());
+    let failures = findings.failures.iter().map(|failures| failures.section());
+    for (heading, sentences) in held_back.chain(failures) {
+        ui.label(in_app(&format!("{heading}. {}", sentences.join(" "))));
+    }
     for note in &findings.notes {
         ui.add_space(6.0);
         ui.label(small(in_app(note)));

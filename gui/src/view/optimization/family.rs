@@ -26,7 +26,9 @@ impl Family {
             let reason = match candidate.fate {
                 Fate::Leads | Fate::Kept => continue,
                 Fate::Harmful | Fate::OverLimit => &candidate.reason,
-                Fate::Replaced | Fate::Stopped | Fate::TooLittle => candidate.fate.phrase(),
+                Fate::Replaced | Fate::Stopped | Fate::TooLittle | Fate::Failed => {
+                    candidate.fate.phrase()
+                }
             };
             dropped.entry((!candidate.is_unsafe(), candidate.fate, reason)).or_default().push(at);
         }

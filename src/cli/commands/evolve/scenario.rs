@@ -44,7 +44,9 @@ impl From<SearchError> for Failure {
             | SearchError::NothingToTune { .. }
             | SearchError::NothingFails { .. } => Failure::Invalid(error.to_string()),
             SearchError::Workers(_) => Failure::Incomplete(error.to_string()),
-            SearchError::TrialFailed(_) => Failure::Failed(error.to_string()),
+            SearchError::TrialFailed(_) | SearchError::CandidatesFailed(_) => {
+                Failure::Failed(error.to_string())
+            }
         }
     }
 }
@@ -238,7 +240,7 @@ pub(super) fn summary(answer: &SearchResult) -> String {
     if answer.is_confirmed() {
         text += &list_of_prices(answer);
     }
-    for (heading, sentences) in answer.offers() {
+    for (heading, sentences) in answer.offers().into_iter().chain(answer.obstacles()) {
         let _ = writeln!(text, "\n{heading}:");
         sentences.iter().for_each(|sentence| text += &output::wrapped("-", sentence));
     }

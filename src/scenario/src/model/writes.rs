@@ -7,6 +7,11 @@ use hms_machine::ServiceId;
 use super::Scenario;
 
 impl Scenario {
+    /// Whether a service has a journal or a lease, so that two processes of one replica can do harm.
+    pub fn has_state(&self) -> bool {
+        self.services.iter().any(|service| service.journal.is_some() || service.lease.is_some())
+    }
+
     /// Whether any request or call is not idempotent.
     pub fn has_writes(&self) -> bool {
         self.loads.iter().any(|load| !load.policy.idempotent) || !self.writes().is_empty()

@@ -175,7 +175,6 @@ fn judge_with_gain(
 ) -> Result<(Judgement, f64), Stopped> {
     let mut trials = Trials::new(plan, table);
     trials.enter(0)?;
-    trials.excuse_no_event();
     let scoring = scoring_on(&mut trials, seeds)?;
     let sample = Sample::new(seeds, &seeds[..seeds.len().min(FRESH_OTHERS)]);
     let rated = rate(&mut trials, &scoring, std::slice::from_ref(candidate), sample)?.remove(0);

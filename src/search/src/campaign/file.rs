@@ -83,10 +83,11 @@ pub(crate) struct File {
     #[serde(default)]
     #[schemars(with = "Vec<String>")]
     pub(crate) constraints: Vec<Spanned<String>>,
-    /// Every search has constraints of its own: no more `state_lost`, `started_twice` and
-    /// `cascades` than the baseline on the same seeds, no more than one request in a thousand more
+    /// Every search has constraints of its own: no more `state_lost` and `cascades` than the
+    /// baseline on the same seeds, no more `started_twice` where a service has state or a lease, no
+    /// more than one request in a thousand more
     /// that are `degraded`, no more `duplicate_writes`, and no more `client_loss` where that is
-    /// not an objective. This key lists those to remove. It also takes the limits that a scenario's
+    /// not an objective. This key lists those to remove. It also takes the limits and prices that a scenario's
     /// search has, such as `attempts_per_request` or `restarts`.
     #[serde(default)]
     #[schemars(with = "Vec<String>")]

@@ -33,10 +33,11 @@ use hms_inputs::parameters::with_values;
 use hms_inputs::{Inputs, OF_STACK, Paths};
 use hms_machine::Seed;
 use hms_scenario::Problem;
+use hms_scenario::model::Scenario;
 use hms_settings::Key;
 use hms_stack::{Configuration, Tunable};
 use hms_study::presets::{self, Preset, PresetError};
-use hms_trial::{Detail, StackFiles};
+use hms_trial::{Detail, ObjectiveKind, StackFiles};
 pub use phases::CampaignPhase;
 use reader::Reader;
 use thiserror::Error;
@@ -155,11 +156,13 @@ fn resolve(
     let Named { base, scenarios, phases, presets } =
         frozen.map_or_else(|| read_named(&file, path, base, baseline.as_ref()), Ok)?;
     let all = scenarios.iter().chain(phases.iter().flat_map(|phase| &phase.scenarios));
-    if !all.clone().any(|scenario| scenario.inputs.scenario().has_writes()) {
-        let duplicates = hms_study::objectives::place(DUPLICATES);
-        goals
-            .constraints
-            .retain(|constraint| !constraint.standing || Some(constraint.objective) != duplicates);
+    let has = |test: fn(&Scenario) -> bool| all.clone().any(|named| test(named.inputs.scenario()));
+    for (name, binds) in [
+        (DUPLICATES, has(Scenario::has_writes)),
+        (ObjectiveKind::StartedTwice.name(), has(Scenario::has_state)),
+    ] {
+        let objective = hms_study::objectives::place(name).filter(|_| !binds);
+        goals.constraints.retain(|limit| !limit.standing || Some(limit.objective) != objective);
     }
     let horizon = all
         .clone()

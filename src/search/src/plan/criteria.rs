@@ -13,7 +13,7 @@ use super::conditions::Condition;
 use crate::campaign::SearchCampaign;
 use crate::goals::Goals;
 use crate::goals::evaluator::{Combination, combine};
-use crate::goals::figures::{Figures, standard_error};
+use crate::goals::figures::Figures;
 use crate::goals::limits::Constraint;
 use crate::goals::objective::Objective;
 
@@ -28,8 +28,8 @@ pub(crate) struct Criteria {
     pub(crate) second_replicas: f64,
     /// Whether the baseline is HMS's own stack, whose healing the search may change.
     heals: bool,
-    /// A single false alarm in a run, per node and hour. With `None`, chance excuses no event.
-    pub(crate) one_alarm: Option<f64>,
+    /// Whether a service has state or a lease, so that two of its processes must not overlap.
+    has_state: bool,
     /// The scenario, if its seeds draw assumed values or episodes. Harm in single cases counts then.
     pub(crate) family: Option<Arc<Scenario>>,
     /// The seconds that a censored time counts as.
@@ -44,12 +44,6 @@ pub(crate) struct Criteria {
     pub(crate) units: Vec<Vec<Option<f64>>>,
 }
 
-/// A single false alarm in a run of a scenario, per node and hour.
-fn one_alarm(scenario: &Scenario) -> f64 {
-    let measured = scenario.run.duration.saturating_sub(scenario.run.warmup);
-    3600.0 / (measured.as_secs_f64() * scenario.cluster.hosts.len() as f64)
-}
-
 impl Criteria {
     pub(crate) fn new(
         inputs: &Inputs,
@@ -59,12 +53,11 @@ impl Criteria {
         let heals = inputs.stack().systems.is_empty();
         let horizon = inputs.scenario().run.duration.as_secs_f64();
         let family = Some(inputs.stated_scenario().clone()).filter(|scenario| scenario.is_family());
-        let one_alarm = Some(one_alarm(inputs.scenario()));
         Criteria {
             objectives,
             allows_duplicates,
             heals,
-            one_alarm,
+            has_state: inputs.scenario().has_state(),
             family,
             horizon,
             ..Criteria::default()
@@ -75,12 +68,14 @@ impl Criteria {
         let goals = &campaign.goals;
         let written = goals.constraints.iter().filter(|constraint| !constraint.standing);
         let written = written.map(|constraint| DEFINITIONS[constraint.objective].name.to_owned());
+        let of_phases = campaign.phases.iter().flat_map(|phase| &phase.scenarios);
+        let mut scenarios = campaign.scenarios.iter().chain(of_phases);
         Criteria {
             objectives: goals.targets.iter().cloned().map(Objective).collect(),
             allows_duplicates: campaign.space.allows_duplicates,
             second_replicas: 0.0,
             heals: campaign.genes.base().systems.is_empty(),
-            one_alarm: Some(one_alarm(campaign.last_scenarios()[0].inputs.scenario())),
+            has_state: scenarios.any(|named| named.inputs.scenario().has_state()),
             horizon: goals.horizon,
             stated: Some(Arc::new(goals.clone())),
             lifted: written.chain(campaign.unconstrained.iter().cloned()).collect(),
@@ -194,30 +189,6 @@ impl Criteria {
         }
     }
 
-    /// A candidate's figures over some paired seeds, as the limits see them. False alarms and
-    /// recoveries are rare, so one more of them would exceed a limit, and the seed would decide the
-    /// advice. Their rise counts only beyond its standard error.
-    pub(crate) fn beyond_chance(&self, before: &[Figures], after: &[Figures]) -> Figures {
-        let noise = |limit: Constraint, one_event: f64| {
-            let pairs =
-                before.iter().zip(after).map(|(old, new)| [old, new].map(|run| limit.of(run)));
-            let rises: Vec<f64> = pairs.clone().map(|[old, new]| new - old).collect();
-
-            // A storm of events in one run inflates the sample's standard error, but is no chance.
-            // So the standard error of Poisson counts caps it.
-            let poisson_error =
-                (one_event * pairs.flatten().sum::<f64>()).sqrt() / rises.len() as f64;
-            standard_error(&rises).min(poisson_error)
-        };
-
-        let mut candidate = self.over(after);
-        if let Some((healing, one_alarm)) = candidate.healing.as_mut().zip(self.one_alarm) {
-            healing.false_alarms -= noise(Constraint::FalseAlarms, one_alarm);
-            healing.recoveries -= noise(Constraint::Recoveries, 1.0);
-        }
-        candidate
-    }
-
     /// The value of each objective.
     pub(crate) fn values(&self, figures: &Figures) -> Vec<f64> {
         self.objectives
@@ -230,12 +201,9 @@ impl Criteria {
     /// Whether a cost is an objective, or left to a campaign. It then has neither limit nor price,
     /// so that the front shows what it buys.
     pub(crate) fn trades(&self, cost: Constraint) -> bool {
-        use Constraint::{Attempts, FalseAlarms, Overhead, Recoveries, Replicas, TailLatency};
-        let is_tradable =
-            matches!(cost, TailLatency | Attempts | Replicas | FalseAlarms | Recoveries | Overhead);
         let mut parts = self.objectives.iter().flat_map(|objective| &objective.0.parts);
         let is_objective =
-            is_tradable && parts.any(|(part, _)| *part == cost.objectives()[0].index());
+            cost.is_tradable() && parts.any(|(part, _)| *part == cost.objectives()[0].index());
         let mut lifted = self.lifted.iter().filter_map(|name| ObjectiveKind::named(name));
         is_objective || lifted.any(|kind| cost.objectives().contains(&kind))
     }
@@ -255,6 +223,9 @@ impl Criteria {
 
     /// By how much a candidate exceeds a limit; see [`Constraint::violation`].
     pub(crate) fn excess(&self, limit: Constraint, baseline: &Figures, candidate: &Figures) -> f64 {
+        if limit == Constraint::StartedTwice && !self.has_state {
+            return 0.0;
+        }
         if limit != Constraint::Replicas {
             return limit.violation(baseline, candidate);
         }
@@ -263,15 +234,18 @@ impl Criteria {
         limit.violation(baseline, &Figures { replica_seconds, ..Figures::default() })
     }
 
-    /// A candidate's total constraint violation: its excess over each limit that binds, plus the
-    /// share of cases with a new collapse.
-    pub(crate) fn violation(&self, baseline: &Figures, candidate: &Figures) -> f64 {
+    /// The limits that the user has not lifted.
+    pub(crate) fn binding(&self) -> impl Iterator<Item = Constraint> {
         let is_lifted = |limit: Constraint| {
             self.trades(limit) || (limit == Constraint::DuplicateWrites && self.allows_duplicates)
         };
-        let binding = Constraint::ALL.into_iter().filter(|limit| !is_lifted(*limit));
+        Constraint::ALL.into_iter().filter(move |limit| !is_lifted(*limit))
+    }
 
+    /// A candidate's total constraint violation: its excess over each limit that binds, plus the
+    /// share of cases with a new collapse.
+    pub(crate) fn violation(&self, baseline: &Figures, candidate: &Figures) -> f64 {
         let collapsed = candidate.collapses(baseline) as f64 / baseline.cases.len().max(1) as f64;
-        binding.map(|limit| self.excess(limit, baseline, candidate)).sum::<f64>() + collapsed
+        self.binding().map(|limit| self.excess(limit, baseline, candidate)).sum::<f64>() + collapsed
     }
 }

@@ -1,5 +1,52 @@
 //! What can become of a candidate.
 
+use hms_machine::format::counted;
+use serde::{Deserialize, Serialize};
+
+use crate::goals::limits::Constraint;
+use crate::plan::conditions::Condition;
+
+/// A limit that a candidate exceeds.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct BrokenLimit {
+    /// The cost that is limited.
+    pub limit: Constraint,
+    /// Where it is exceeded.
+    pub condition: Condition,
+    /// The baseline's mean there.
+    pub baseline: f64,
+    /// The candidate's.
+    pub changed: f64,
+}
+
+impl BrokenLimit {
+    /// Such as `without faults: attempts per request 1.00 → 1.42`.
+    pub fn text(&self) -> String {
+        format!("{}: {}", self.condition.phrase(), self.limit.change(self.baseline, self.changed))
+    }
+}
+
+/// The candidates with a trial that has ended in an error.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Failures {
+    /// How many they are.
+    pub candidates: usize,
+    /// The error of the first.
+    pub first_error: String,
+}
+
+impl Failures {
+    /// A heading with its sentence.
+    pub fn section(&self) -> (String, Vec<String>) {
+        let sentence = format!(
+            "A trial of {} ended with an error. The first one: {}",
+            counted(self.candidates, "candidate"),
+            self.first_error
+        );
+        ("Failed candidates".to_owned(), vec![sentence])
+    }
+}
+
 /// What has become of a candidate so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fate {
@@ -17,11 +64,13 @@ pub enum Fate {
     Stopped,
     /// It has run all seeds, and gained too little.
     TooLittle,
+    /// One of its trials has ended with an error.
+    Failed,
 }
 
 impl Fate {
     /// All of them.
-    pub const ALL: [Fate; 7] = [
+    pub const ALL: [Fate; 8] = [
         Fate::Leads,
         Fate::Kept,
         Fate::Replaced,
@@ -29,6 +78,7 @@ impl Fate {
         Fate::OverLimit,
         Fate::Stopped,
         Fate::TooLittle,
+        Fate::Failed,
     ];
 
     /// Its name in `history.parquet`.
@@ -41,6 +91,7 @@ impl Fate {
             Fate::OverLimit => "over_limit",
             Fate::Stopped => "stopped",
             Fate::TooLittle => "too_little",
+            Fate::Failed => "failed",
         }
     }
 
@@ -54,6 +105,7 @@ impl Fate {
             Fate::OverLimit => "exceeds a limit",
             Fate::Stopped => "was stopped early",
             Fate::TooLittle => "gained too little",
+            Fate::Failed => "ended with an error",
         }
     }
 }

@@ -4,7 +4,7 @@
 //! a failed request with its client's deadline, a fallback response does not count as a full one,
 //! and what it may use is limited by the constraints.
 //!
-//! score = gain − price of its remedies, replicas and CPU time + reward for repaired constraints
+//! score = gain − price of its remedies and costs + reward for repaired constraints
 //!
 //! For example, a candidate halves the errors with two remedies. It gains 0.5, and scores about 0.48.
 //! Harm has no price: a candidate that does any is not feasible.
@@ -17,17 +17,11 @@ use hms_study::outcomes::FALLBACK_PRICE;
 use hms_trial::ObjectiveKind;
 
 use crate::goals::figures::Figures;
-use crate::goals::limits::Constraint;
+use crate::goals::limits::{Constraint, Price};
 use crate::plan::criteria::Criteria;
 
 /// The share of the baseline's loss that each remedy must remove to be worth making.
 pub(crate) const REMEDY_PRICE: f64 = 0.01;
-/// The same for twice the replicas, and for twice the CPU time of the stack. These cost money.
-const REPLICAS_PRICE: f64 = 2.0;
-const OVERHEAD_PRICE: f64 = 0.05;
-/// The stack counts as using at least this share of the hosts' CPU time. Otherwise a small rise from
-/// nearly nothing would be unaffordable.
-const OVERHEAD_MIN: f64 = 1e-3;
 /// The price of a second replica for single ones, where that is allowed. Twice as many pods have to remove a
 /// quarter of the loss; at the usual price they could never pay.
 const SECOND_REPLICAS_PRICE: f64 = 0.25;
@@ -95,31 +89,23 @@ impl Scoring {
     /// [`size`](crate::genes::space::Space::size) and of the resources that it uses. The baseline
     /// scores 0, and higher is better.
     pub(crate) fn score(&self, baseline: &Figures, candidate: &Figures, size: f64) -> f64 {
+        let costs = Constraint::ALL.into_iter().filter(|cost| !self.criteria.trades(*cost));
         let price = REMEDY_PRICE * size
-            + self.price_of_replicas(baseline, candidate)
-            + self.price_of_overhead(baseline, candidate);
+            + costs.map(|cost| self.price_of(cost, baseline, candidate)).sum::<f64>();
         self.gain(baseline, candidate) - price + REPAIR_REWARD * self.repair(baseline, candidate)
     }
 
-    /// The price of the replicas that a candidate adds. Using fewer earns nothing: a dead replica
-    /// uses none either.
-    fn price_of_replicas(&self, baseline: &Figures, candidate: &Figures) -> f64 {
-        let today = baseline.replica_seconds;
-        let added = candidate.replica_seconds - today;
-        if added <= 0.0 || today <= 0.0 || self.criteria.trades(Constraint::Replicas) {
-            return 0.0;
+    /// The price of what a candidate adds to a cost.
+    fn price_of(&self, cost: Constraint, baseline: &Figures, candidate: &Figures) -> f64 {
+        let Some(price) = cost.price() else { return 0.0 };
+        let [before, after] = [baseline, candidate].map(|side| cost.of(side));
+        if cost != Constraint::Replicas {
+            return price.of(before, after);
         }
 
-        let discounted = added.min(self.criteria.second_replicas * today);
-        (SECOND_REPLICAS_PRICE * discounted + REPLICAS_PRICE * (added - discounted)) / today
-    }
-
-    /// The price of the CPU time that a candidate adds to the stack, unless that is an objective.
-    fn price_of_overhead(&self, baseline: &Figures, candidate: &Figures) -> f64 {
-        let before = Constraint::Overhead.of(baseline);
-        let after = Constraint::Overhead.of(candidate);
-        let is_due = after > before && !self.criteria.trades(Constraint::Overhead);
-        if is_due { OVERHEAD_PRICE * (after - before) / before.max(OVERHEAD_MIN) } else { 0.0 }
+        let second = (after - before).clamp(0.0, self.criteria.second_replicas * before);
+        let discounted = Price { of_doubling: SECOND_REPLICAS_PRICE, ..price };
+        discounted.of(before, before + second) + price.of(before, after - second)
     }
 
     /// The shares by which a candidate comes nearer to the constraints that the baseline misses.
@@ -198,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn faster_healing_is_limited_in_alarms_recoveries_and_overhead_unless_they_are_objectives() {
+    fn faster_healing_pays_for_alarms_recoveries_and_overhead_unless_they_are_objectives() {
         let calm = Healing { recoveries: 4.0, overhead: 0.002, ..Healing::default() };
         let with = |time, healing| Figures {
             losses: vec![Some(time)],
@@ -206,15 +192,17 @@ mod tests {
             ..baseline()
         };
         let before = with(2.0, calm);
-        for (cost, healing) in [
-            ("false_alarms", Healing { false_alarms: 5.0, ..calm }),
-            ("restarts", Healing { recoveries: 7.0, ..calm }),
-            ("overhead_cpu", Healing { overhead: 0.01, ..calm }),
+        for (cost, healing, price) in [
+            ("false_alarms", Healing { false_alarms: 5.0, ..calm }, 0.05),
+            ("restarts", Healing { recoveries: 7.0, ..calm }, 0.015),
+            ("overhead_cpu", Healing { overhead: 0.01, ..calm }, 0.2),
         ] {
             let after = with(1.0, healing);
             let alone = scoring(&["time_to_restore"], before.clone());
-            assert_eq!(alone.score(&before, &after, 0.0) < 0.5, cost == "overhead_cpu", "{cost}");
-            assert!(alone.criteria.violation(&before, &after) > 0.0, "{cost}");
+            assert!((alone.score(&before, &after, 0.0) - (0.5 - price)).abs() < 1e-9, "{cost}");
+            let is_limited = alone.criteria.violation(&before, &after) > 0.0;
+            assert_eq!(is_limited, cost == "overhead_cpu", "{cost}");
+
             let both = scoring(&["time_to_restore", cost], before.clone()).only(0);
             assert_eq!(both.score(&before, &after, 0.0), 0.5, "{cost}");
             assert_eq!(both.criteria.violation(&before, &after), 0.0, "{cost}");

@@ -21,11 +21,12 @@ use super::hazard::{CASES, Hazard};
 use super::recovery;
 use crate::genes::space::Changes;
 use crate::goals::figures::Figures;
+use crate::goals::limits::Constraint;
 use crate::goals::objective::Objective;
 use crate::plan::SearchPlan;
 use crate::plan::conditions::Condition;
 use crate::plan::criteria::Criteria;
-use crate::rating::fate::Fate;
+use crate::rating::fate::{BrokenLimit, Fate};
 use crate::stress::faults::{Faults, LEVELS};
 
 /// The baseline as a candidate.
@@ -282,6 +283,46 @@ impl<'a> Trials<'a> {
         })
     }
 
+    /// Whether a candidate has collapsed, or has failed in a hazard for more than a limit.
+    pub(crate) fn does_harm(&self, changes: &Changes) -> bool {
+        self.failed_hazard(changes).is_some_and(|(fate, _)| fate == Fate::Harmful)
+            || !self.collapses(changes).is_empty()
+    }
+
+    /// The first limit that a candidate exceeds on all seeds of a condition that it has run.
+    pub(crate) fn broken_limit(&self, changes: &Changes) -> Option<BrokenLimit> {
+        self.plan.method.ranked_in.iter().find_map(|&condition| {
+            let of_baseline = self.known.get(&self.key(BASELINE, condition))?;
+            let own = self.known.get(&self.key(changes, condition))?.keys().copied();
+            let seeds: Vec<Seed> = own.filter(|seed| of_baseline.contains_key(seed)).collect();
+            let [before, after] =
+                [BASELINE, changes].map(|side| self.mean(side, (condition, &seeds)));
+            let (before, after) = before.ok().zip(after.ok()).filter(|_| !seeds.is_empty())?;
+
+            let is_exceeded =
+                |limit: &Constraint| self.criteria.excess(*limit, &before, &after) > 0.0;
+            let limit = self.criteria.binding().find(is_exceeded)?;
+            Some(BrokenLimit {
+                limit,
+                condition,
+                baseline: limit.of(&before),
+                changed: limit.of(&after),
+            })
+        })
+    }
+
+    /// Why a trial of a candidate has failed in a case of a condition in which the baseline's has not.
+    pub(crate) fn error_of(&self, changes: &Changes) -> Option<&str> {
+        Condition::ALL.into_iter().find_map(|condition| {
+            let own = self.known.get(&self.key(changes, condition))?;
+            own.iter().find_map(|(seed, result)| {
+                let error = result.as_ref().err()?;
+                let of_baseline = self.known.get(&self.key(BASELINE, condition))?.get(seed);
+                of_baseline.is_none_or(Result::is_ok).then_some(error.as_str())
+            })
+        })
+    }
+
     /// By how much a candidate fails in the hazard at a position; 0 if it passes.
     pub(crate) fn excess_in_hazard(
         &mut self,
@@ -322,11 +363,8 @@ impl<'a> Trials<'a> {
     /// A candidate's violation on seeds that it has run; infinite if one of its trials has failed.
     /// A baseline that fails leaves nothing to compare with, which the verdict reports.
     pub(crate) fn known_violation(&self, changes: &Changes, batch: (Condition, &[Seed])) -> f64 {
-        match [BASELINE, changes].map(|side| self.figures(side, batch)) {
-            [Ok(before), Ok(after)] => {
-                let candidate = self.criteria.beyond_chance(&before, &after);
-                self.criteria.violation_in(batch.0, &self.criteria.over(&before), &candidate)
-            }
+        match [BASELINE, changes].map(|side| self.mean(side, batch)) {
+            [Ok(before), Ok(after)] => self.criteria.violation_in(batch.0, &before, &after),
             [Err(_), _] => 0.0,
             [Ok(_), Err(_)] => f64::INFINITY,
         }
@@ -354,11 +392,6 @@ impl<'a> Trials<'a> {
             let readings = result.clone().map(|observed| observed.readings);
             *result = with_figures(&self.criteria, readings);
         }
-    }
-
-    /// Applies the limits to the plain means from now on, without [`Criteria::beyond_chance`].
-    pub(crate) fn excuse_no_event(&mut self) {
-        self.criteria.one_alarm = None;
     }
 
     pub(crate) fn criteria(&self) -> &Criteria {

@@ -18,10 +18,12 @@ use crate::goals::RELATIVE_UNIT;
 use crate::goals::objective::Objective;
 pub use crate::plan::change::StoredChange;
 use crate::plan::request::Request;
+use crate::rating::fate::Failures;
 use crate::rating::recovery::{RECOVERY_FILE, Recovery};
 use crate::stages::answer::Effort;
 pub use crate::stages::answer::family::{ByFault, Family, HarmedCase, Sensitivity, WeakPoint};
 use crate::stages::attack::StressTest;
+use crate::stages::explain::held_back::HeldBack;
 use crate::stages::front::Point;
 use crate::stages::verdict::{Comparison, Outcome};
 use crate::storage::SCENARIO_SEARCH;
@@ -123,6 +125,12 @@ pub struct Findings {
     /// If nothing is recommended: what was out of reach, and how to include it.
     #[serde(default)]
     pub next_steps: Vec<String>,
+    /// The best candidate that has broken a limit, if it would gain clearly more.
+    #[serde(default)]
+    pub held_back: Option<HeldBack>,
+    /// The candidates with a trial that has ended in an error, if there are any.
+    #[serde(default)]
+    pub failures: Option<Failures>,
     /// Whether the winner misses an SLO on any held-out seed.
     #[serde(default)]
     pub misses_slos: bool,

@@ -141,7 +141,7 @@ fn history(plan: &SearchPlan, criteria: &Criteria, entries: &[Entry]) -> Frame {
 /// Adds the fates of the candidates, and their figures on the seeds that members share.
 fn add_fates(frame: &mut Frame, criteria: &Criteria, entries: &[Entry]) {
     let help = "What has become of it: `leads`, `kept`, `replaced`, `harmful`, `over_limit`, \
-                `stopped` or `too_little`.";
+                `stopped`, `too_little` or `failed`.";
     frame.texts("fate", help, |row| Some(entries[row].fate.0.name().to_owned()));
     frame.texts("reason", "The same in words, with the cause.", |row| {
         Some(entries[row].fate.1.clone())

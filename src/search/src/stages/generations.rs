@@ -61,6 +61,7 @@ impl Run<'_> {
             }
         };
 
+        self.refuse_if_all_have_failed()?;
         Ok(self.search.use_equal_weights(&mut self.trials)?)
     }
 

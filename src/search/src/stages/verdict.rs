@@ -162,13 +162,12 @@ impl Hearing<'_> {
         let baseline = criteria.over(&before);
         let optimized = criteria.over(&after);
 
-        let evident = criteria.beyond_chance(&before, &after);
         let is_violated = |limit: &Constraint| {
             // A campaign's own limits hold in its scenarios, and excuse no errors elsewhere.
             let guards_users = condition != Condition::Scenario
                 && matches!(limit, Constraint::ErrorRate | Constraint::FullResponses);
             (guards_users || !criteria.trades(*limit))
-                && criteria.excess(*limit, &baseline, &evident) > 0.0
+                && criteria.excess(*limit, &baseline, &optimized) > 0.0
         };
         let violated = Constraint::ALL.into_iter().filter(is_violated).collect();
 

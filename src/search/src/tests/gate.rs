@@ -11,6 +11,7 @@ use hms_trial::Detail;
 use crate::genes::space::Changes;
 use crate::goals::figures::{Figures, Healing};
 use crate::plan::SearchPlan;
+use crate::plan::criteria::Criteria;
 use crate::plan::method::Stage;
 use crate::plan::request::Request;
 use crate::plan::tolerance::{Evidence, Tolerance};
@@ -138,20 +139,17 @@ fn a_repaired_probe_still_gains_and_does_no_harm_at_any_length_of_a_stall() {
 }
 
 #[test]
-fn one_more_false_alarm_keeps_the_limit_but_many_do_not() {
-    let criteria = plan(1).criteria;
-    let run = |alarms: u8| {
-        let false_alarms = criteria.one_alarm.unwrap() * f64::from(alarms);
-        let healing = Some(Healing { false_alarms, ..Healing::default() });
+fn two_processes_of_a_replica_break_a_limit_only_where_a_service_has_state_or_a_lease() {
+    let with = |started_twice| {
+        let healing = Some(Healing { started_twice, ..Healing::default() });
         Figures { healing, ..Figures::default() }
     };
-    let before = [0; 10].map(run);
-    let is_violated = |alarms: [u8; 10]| {
-        let after = criteria.beyond_chance(&before, &alarms.map(run));
-        criteria.violation(&criteria.over(&before), &after) > 0.0
-    };
-
-    assert!(!is_violated([1, 0, 0, 0, 0, 0, 0, 0, 0, 0]));
-    assert!(is_violated([1, 0, 1, 0, 1, 0, 1, 0, 1, 0]));
-    assert!(is_violated([5, 0, 0, 0, 0, 0, 0, 0, 0, 0]));
+    for (key, is_limited) in [("", false), ("journal = {}", true), ("lease = '5s'", true)] {
+        let scenario = format!(
+            "version = 1\ncluster.nodes = 3\nload = [{{ service = 'store', arrivals = '5/s' }}]\n\
+             [[service]]\nname = 'store'\nreplicas = 2\n{key}"
+        );
+        let criteria = Criteria::new(&crate::fixture::inputs_of(&scenario, 1), Vec::new(), false);
+        assert_eq!(criteria.violation(&with(0.0), &with(1.0)) > 0.0, is_limited, "{key}");
+    }
 }

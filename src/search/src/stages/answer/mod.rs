@@ -8,6 +8,7 @@ pub(crate) mod study;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use hms_machine::format::compact;
 use hms_machine::sort::SharedSort;
 use hms_settings::System;
 use hms_study::outcomes::Setback;
@@ -15,11 +16,12 @@ use hms_study::units::{percent, time_text};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use self::sentences::{KEEP, describe, two_decimals, whole};
+use self::sentences::KEEP;
 use self::study::Study;
 use super::attack::{StressFinding, StressTest};
 use super::evolve::SearchEnd;
 use super::explain::curves::OnSearchSeeds;
+use super::explain::held_back::HeldBack;
 use super::front::Point;
 use super::verdict::{Comparison, Confirmation, Outcome};
 use crate::goals::figures::Figures;
@@ -29,6 +31,7 @@ use crate::plan::change::{Change, StoredChange};
 use crate::plan::conditions::Condition;
 use crate::plan::request::Request;
 use crate::plan::tolerance::Tolerance;
+use crate::rating::fate::Failures;
 use crate::rating::recovery::Recovery;
 
 /// Wasted work that exceeds the error rate by this much looks like a mistake, and gets a note.
@@ -36,6 +39,8 @@ const WASTE_SURPRISING: f64 = 0.25;
 /// The least rise of an error rate, and of a time to restore service in seconds, that is a price.
 const ERRORS_SHOWN: f64 = 0.001;
 const DELAY_SHOWN: f64 = 0.05;
+/// The least price of a cost that is named, as a share of the baseline's loss.
+const PRICE_SHOWN: f64 = 0.005;
 
 /// The result of a search.
 #[derive(Clone, Debug)]
@@ -70,6 +75,10 @@ pub struct SearchResult {
     pub left_out: Vec<StoredChange>,
     /// The changes that were chosen, and then dropped or softened.
     pub dropped: Vec<Dropped>,
+    /// The best candidate that has broken a limit, if it would gain clearly more.
+    pub held_back: Option<HeldBack>,
+    /// The candidates with a trial that has ended in an error, if there are any.
+    pub failures: Option<Failures>,
     /// What the winner was allowed to make worse.
     pub(crate) tolerance: Tolerance,
     /// What the charts compare with the generations.
@@ -158,6 +167,9 @@ impl SearchResult {
         let otherwise = match second {
             Some(_) if has_replicas => "Take the second answer instead: more replicas do help.",
             Some(_) => "Take the bolder answer only if you accept its price.",
+            None if self.held_back.is_some() => {
+                "A limit has held back one that gains: keep your settings, or lift it."
+            }
             None if has_weak_points => "Mend the weak points instead.",
             None => KEEP,
         };
@@ -226,6 +238,7 @@ impl SearchResult {
         let row = |label: &str, text: &dyn Fn(&Figures) -> String| {
             [label.to_owned(), text(baseline), text(optimized)]
         };
+        let cost = |cost: Constraint| row(cost.phrase(), &|figures| cost.text(cost.of(figures)));
         let mut rows = vec![row("error rate", &|figures| percent(figures.error_rate))];
         if baseline.duplicate_writes.is_some() {
             rows.push(row("writes executed twice, share of requests", &|figures| {
@@ -250,9 +263,9 @@ impl SearchResult {
             row("p99 latency, failures at their deadline", &|figures| {
                 time_text(figures.latency_p99)
             }),
-            row("attempts per request", &|figures| two_decimals(figures.attempts_per_request)),
+            cost(Constraint::Attempts),
             row("busy time held by abandoned requests", &|figures| percent(figures.wasted_work)),
-            row("replica-seconds", &|figures| whole(figures.replica_seconds)),
+            cost(Constraint::Replicas),
         ]);
         let Some((before, after)) = baseline.healing.zip(optimized.healing) else { return rows };
         for (label, times) in [
@@ -267,16 +280,14 @@ impl SearchResult {
                 rows.push([label.to_owned(), time_text(before), time_text(after)]);
             }
         }
-        for cost in [Constraint::FalseAlarms, Constraint::Recoveries, Constraint::Overhead] {
-            let (label, text) = describe(cost);
-            rows.push(row(label, &|figures| text(cost.of(figures))));
-            if cost == Constraint::Recoveries
-                && let Some((before, after)) =
-                    before.needless_recoveries.zip(after.needless_recoveries)
-            {
-                rows.push(["needless recoveries per run".to_owned(), text(before), text(after)]);
-            }
+        rows.extend([Constraint::FalseAlarms, Constraint::Recoveries].map(cost));
+        if let Some((before, after)) = before.needless_recoveries.zip(after.needless_recoveries) {
+            rows.push(["needless recoveries per run".to_owned(), compact(before), compact(after)]);
         }
+        if before.started_twice + after.started_twice > 0.0 {
+            rows.push(cost(Constraint::StartedTwice));
+        }
+        rows.push(cost(Constraint::Overhead));
         rows
     }
 
@@ -326,8 +337,8 @@ impl SearchResult {
         by_fault.chain(others.map(row)).collect()
     }
 
-    /// The price of the changes: the faults under which users fare worse, the greatest rise first.
-    /// What a warning says is left out.
+    /// The price of the changes: the faults under which users fare worse, the greatest rise first,
+    /// and then what the operator pays. What a warning says is left out.
     pub fn prices(&self) -> Vec<String> {
         let mut rises = Vec::new();
         for kind in self.confirmation.family.iter().flat_map(|family| &family.by_fault) {
@@ -351,7 +362,21 @@ impl SearchResult {
         let mut prices: Vec<String> = under_stress.map(StressFinding::sentence).collect();
         prices.extend(rises.into_iter().map(|(_, text)| text));
         prices.extend(self.slower_recoveries());
+        prices.extend(self.costs());
         prices
+    }
+
+    /// The costs that rise by enough to take a part of the gain.
+    fn costs(&self) -> Option<String> {
+        let Comparison { baseline, optimized, violated, .. } = self.confirmation.in_scenario();
+        let mut rises = Vec::new();
+        for cost in Constraint::ALL.into_iter().filter(|cost| !violated.contains(cost)) {
+            let [before, after] = [baseline, optimized].map(|side| cost.of(side));
+            if cost.price().is_some_and(|price| price.of(before, after) >= PRICE_SHOWN) {
+                rises.push(cost.change(before, after));
+            }
+        }
+        (!rises.is_empty()).then(|| format!("In operation: {}.", rises.join("; ")))
     }
 
     /// The scenario's own faults after which service is restored later.
@@ -376,7 +401,7 @@ impl SearchResult {
 
     /// What to know and to do besides the changes: headings, each with its sentences.
     pub fn further_advice(&self) -> Vec<(String, Vec<String>)> {
-        let mut sections = self.offers();
+        let mut sections = [self.offers(), self.obstacles()].concat();
         let dropped = |dropped: &Dropped| {
             format!("{}. Worse {}.", dropped.changes.join("; "), dropped.setback.text())
         };
@@ -403,6 +428,12 @@ impl SearchResult {
     /// The [`SearchResult::second_answers`]: headings, each with its sentences.
     pub fn offers(&self) -> Vec<(String, Vec<String>)> {
         self.second_answers().filter_map(|point| self.second_answer(point)).collect()
+    }
+
+    /// What has held the search back: headings, each with its sentences.
+    pub fn obstacles(&self) -> Vec<(String, Vec<String>)> {
+        let failures = self.failures.iter().map(Failures::section);
+        self.held_back.iter().map(HeldBack::section).chain(failures).collect()
     }
 
     /// A point that is only offered, as a heading and its sentences.
@@ -455,6 +486,8 @@ impl SearchResult {
             "systems": Vec::from_iter(self.systems.iter().map(|system| system.name())),
             "setbacks": confirmation.setbacks,
             "dropped": self.dropped,
+            "held_back": self.held_back,
+            "failures": self.failures,
             "earlier_verdicts": self.effort.earlier_verdicts,
             "conditions": confirmation.comparisons,
             "stress": self.stress,

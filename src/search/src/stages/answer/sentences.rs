@@ -1,9 +1,8 @@
 //! A verdict in words.
 
 use hms_evolve::proof::bootstrap::Interval;
-use hms_machine::format::compact;
 use hms_study::outcomes::{Figure, Setback, Severity};
-use hms_study::units::{percent, signed_change, time_text};
+use hms_study::units::{percent, signed_change};
 
 use crate::goals::limits::Constraint;
 use crate::goals::objective::Objective;
@@ -28,13 +27,11 @@ impl Confirmation {
                 if self.is_told(comparison, *constraint) {
                     continue;
                 }
-                let (name, text) = describe(*constraint);
-                let [before, after] = [&comparison.baseline, &comparison.optimized]
-                    .map(|figures| text(constraint.of(figures)));
+                let [before, after] =
+                    [&comparison.baseline, &comparison.optimized].map(|side| constraint.of(side));
+                let change = constraint.change(before, after);
                 let condition = comparison.condition.phrase();
-                warnings.push(format!(
-                    "The changes exceed a limit {condition}: {name} {before} → {after}."
-                ));
+                warnings.push(format!("The changes exceed a limit {condition}: {change}."));
             }
         }
         warnings.extend(self.family.as_ref().and_then(|family| family.harm_text(self.seeds.len())));
@@ -157,33 +154,6 @@ impl Confirmation {
         };
         format!("{reason}. {otherwise}")
     }
-}
-
-pub(super) fn describe(constraint: Constraint) -> (&'static str, fn(f64) -> String) {
-    match constraint {
-        Constraint::ErrorRate => ("error rate", percent),
-        Constraint::FullResponses => ("errors and fallback responses", percent),
-        Constraint::AsyncCalls => ("failed asynchronous calls", percent),
-        Constraint::MissedSlos => ("missed SLOs", percent),
-        Constraint::MedianLatency => ("p50 latency with failures at their deadline", time_text),
-        Constraint::TailLatency => ("p99 latency", time_text),
-        Constraint::Attempts => ("attempts per request", two_decimals),
-        Constraint::Replicas => ("replica-seconds", whole),
-        Constraint::DuplicateWrites => ("writes executed twice", percent),
-        Constraint::FalseAlarms => ("false alarms per node and hour", compact),
-        Constraint::Recoveries => ("recovery actions per run", compact),
-        Constraint::Overhead => ("CPU overhead of the stack", percent),
-        Constraint::StateLost => ("lost entries per run", compact),
-        Constraint::StartedTwice => ("replicas started twice per run", compact),
-    }
-}
-
-pub(super) fn two_decimals(value: f64) -> String {
-    format!("{value:.2}")
-}
-
-pub(super) fn whole(value: f64) -> String {
-    format!("{value:.0}")
 }
 
 /// An improvement as the change of the figure, with its interval: ` (−66 %, 95 % CI −61 to −78)`.

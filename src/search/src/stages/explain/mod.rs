@@ -2,6 +2,7 @@
 
 pub(crate) mod curves;
 pub(crate) mod evidence;
+pub(crate) mod held_back;
 pub(crate) mod sensitivity;
 mod weak_points;
 
@@ -59,6 +60,11 @@ impl Run<'_> {
         let second_answer = self.optionally("a bolder answer", Self::second_answer)?;
         let front = self.points(second_answer.as_ref());
 
+        let advised = if is_confirmed { self.winner().clone() } else { Changes::new() };
+        let held_back =
+            self.optionally("the candidates beyond a limit", |run| run.held_back(&advised))?;
+        let failures = self.failures();
+
         // The winner differs from the chosen point only if the user has left changes out.
         let winner = &self.winner().clone();
         let mut left_out = describe(plan, &self.front[0]);
@@ -95,6 +101,8 @@ impl Run<'_> {
             changes,
             left_out: left_out.iter().map(Change::stored).collect(),
             dropped: self.dropped(),
+            held_back,
+            failures,
             front,
             front_baseline: self.values(BASELINE).unwrap_or_default(),
             recovery: self.trials.at(plan.sizes.verdict, |trials| Recovery {

@@ -1,0 +1,147 @@
+//! What has held a search back: a limit that a better candidate has broken, and trials that failed.
+
+use hms_study::units::signed_change;
+use serde::{Deserialize, Serialize};
+
+use crate::genes::space::Changes;
+use crate::goals::limits::Constraint;
+use crate::plan::SearchError;
+use crate::plan::change::stored_changes;
+use crate::plan::conditions::Condition;
+use crate::rating::fate::{BrokenLimit, Failures};
+use crate::rating::trials::BASELINE;
+use crate::stages::Run;
+
+/// A candidate is named if it scores so much higher than the recommendation. Less may be chance.
+const LEAD_MIN: f64 = 0.05;
+
+/// The best candidate that has broken a limit.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct HeldBack {
+    /// Its changes in words.
+    pub changes: Vec<String>,
+    /// The share of the baseline's loss that it removes on the search seeds.
+    pub gain: f64,
+    /// The same for the recommendation.
+    pub recommended_gain: f64,
+    /// The limit.
+    #[serde(flatten)]
+    pub broken: BrokenLimit,
+    /// How to search without that limit, in a sentence.
+    pub lift: String,
+}
+
+impl HeldBack {
+    /// A heading with its sentences.
+    pub fn section(&self) -> (String, Vec<String>) {
+        let recommended = if self.recommended_gain == 0.0 {
+            String::new()
+        } else {
+            format!(", and the winner by {} %", signed_change(self.recommended_gain))
+        };
+        let sentences = vec![
+            format!(
+                "On the search seeds, another candidate changes the loss by {} %{recommended}. It \
+                 has not met the checks for harm.",
+                signed_change(self.gain)
+            ),
+            format!("It exceeds a limit {}.", self.broken.text()),
+            format!("Its changes: {}.", self.changes.join("; ")),
+            self.lift.clone(),
+        ];
+        ("Held back by a limit".to_owned(), sentences)
+    }
+}
+
+impl Run<'_> {
+    fn candidates(&self) -> impl Iterator<Item = &Changes> {
+        let all = self.search.history.iter().map(|tried| &tried.changes);
+        all.filter(|changes| !changes.is_empty())
+    }
+
+    /// `None` if no candidate has failed.
+    pub(in crate::stages) fn failures(&mut self) -> Option<Failures> {
+        let size = self.trials.resize(self.plan.sizes.search);
+        let errors: Vec<&str> =
+            self.candidates().filter_map(|changes| self.trials.error_of(changes)).collect();
+        let failures = errors
+            .first()
+            .map(|first| Failures { candidates: errors.len(), first_error: (*first).to_owned() });
+        self.trials.resize(size);
+        failures
+    }
+
+    /// Ends a search that has learned nothing, since a trial of each of its candidates has failed.
+    pub(in crate::stages) fn refuse_if_all_have_failed(&mut self) -> Result<(), SearchError> {
+        match self.failures().filter(|failed| failed.candidates == self.candidates().count()) {
+            Some(failures) => Err(SearchError::CandidatesFailed(failures)),
+            None => Ok(()),
+        }
+    }
+
+    /// The best candidate that has broken a limit, if it scores clearly higher than what is
+    /// `recommended`.
+    pub(super) fn held_back(
+        &mut self,
+        recommended: &Changes,
+    ) -> Result<Option<HeldBack>, SearchError> {
+        let size = self.trials.resize(self.plan.sizes.search);
+        let batch = (Condition::Scenario, self.search.member_seeds());
+        let has_run = self.trials.run(std::slice::from_ref(recommended), &[batch]);
+        let found = has_run.map(|()| self.best_beyond_limits(recommended));
+        self.trials.resize(size);
+        Ok(found?)
+    }
+
+    fn best_beyond_limits(&self, recommended: &Changes) -> Option<HeldBack> {
+        let Run { plan, trials, search, .. } = self;
+        let seeds = search.member_seeds();
+        let baseline = trials.mean(BASELINE, (Condition::Scenario, seeds)).ok()?;
+        let gain_and_score = |changes: &Changes| {
+            let has_run = trials.seeds_run(changes, seeds).len() == seeds.len();
+            let own = has_run.then(|| trials.mean(changes, (Condition::Scenario, seeds)))?.ok()?;
+            let score = search.scoring.score(&baseline, &own, plan.space.size(changes));
+            Some((search.scoring.gain(&baseline, &own), score))
+        };
+
+        let (recommended_gain, score) = gain_and_score(recommended)?;
+        let mut to_beat = score + LEAD_MIN;
+        let mut best = None;
+        for changes in self.candidates() {
+            // Lifting a limit would not help one that is known to do harm.
+            if let Some((gain, score)) = gain_and_score(changes).filter(|own| own.1 > to_beat)
+                && !trials.does_harm(changes)
+                && let Some(broken) = trials.broken_limit(changes)
+            {
+                to_beat = score;
+                best = Some((changes, gain, broken));
+            }
+        }
+
+        let (changes, gain, broken) = best?;
+        let changes = stored_changes(plan, changes).into_iter().map(|change| change.text).collect();
+        Some(HeldBack {
+            changes,
+            gain,
+            recommended_gain,
+            lift: self.way_to_lift(broken.limit),
+            broken,
+        })
+    }
+
+    fn way_to_lift(&self, limit: Constraint) -> String {
+        let name = limit.objectives()[0].name();
+        if self.plan.campaign().is_some() {
+            format!("To lift the limit, add \"{name}\" to `unconstrained`.")
+        } else if limit == Constraint::DuplicateWrites {
+            "To lift the limit, use --allow-duplicate-writes.".to_owned()
+        } else if limit.is_tradable() {
+            let present = self.trials.criteria().objectives.iter().map(|present| present.key());
+            let flags: Vec<String> =
+                present.chain([name]).map(|name| format!("--objective {name}")).collect();
+            format!("To lift the limit, make it an objective: {}.", flags.join(" "))
+        } else {
+            format!("Only a campaign can lift this limit, with unconstrained = [\"{name}\"].")
+        }
+    }
+}
