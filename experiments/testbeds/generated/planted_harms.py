@@ -37,8 +37,26 @@ HARMS: dict[str, Callable[[str], str]] = {
 }
 
 
+def with_pre_stop(folder: Path, name: str) -> Path:
+    """A copy of the manifests with the harmless change at every service."""
+    changed = shutil.copytree(folder / "k8s", folder / name)
+    for file in changed.iterdir():
+        file.write_text(with_entry(file.read_text(), PRE_STOP))
+    return Path(changed)
+
+
+def review(hms: str, changed: Path, label: str) -> None:
+    """Prints the verdict on some manifests, and what each finding blames."""
+    command = [hms, "review", "shop.toml", "--with", changed.name, "--json", "--quiet"]
+    ended = subprocess.run(command, cwd=changed.parent, check=False, stdout=subprocess.PIPE)
+    result = json.loads(ended.stdout)
+    print(f"{label}: {result['verdict']}. {result['headline']}", flush=True)
+    for finding in result["findings"]:
+        print(f"  {finding['kind']}: {finding['setting']}", flush=True)
+
+
 def main() -> None:
-    """Prints a line for each review."""
+    """Reviews the harmless change alone, and then with each planted harm."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("out", type=Path, help="a new folder")
     parser.add_argument("--number", type=int, default=2, help="decides system and services")
@@ -51,20 +69,13 @@ def main() -> None:
     subprocess.run(command, cwd=folder, check=True, capture_output=True)
     names = sorted(file.stem for file in (folder / "k8s").iterdir())
 
+    review(arguments.hms, with_pre_stop(folder, "control"), "no harm")
     for ordinal, name in enumerate(random.Random(arguments.number).sample(names, 10)):
-        changed = shutil.copytree(folder / "k8s", folder / name)
-        for file in changed.iterdir():
-            file.write_text(with_entry(file.read_text(), PRE_STOP))
         harm, plant = list(HARMS.items())[ordinal % len(HARMS)]
+        changed = with_pre_stop(folder, name)
         file = changed / f"{name}.yaml"
         file.write_text(plant(file.read_text()))
-
-        command = [arguments.hms, "review", "shop.toml", "--with", name, "--json", "--quiet"]
-        ended = subprocess.run(command, cwd=folder, check=False, stdout=subprocess.PIPE)
-        review = json.loads(ended.stdout)
-        print(f"{harm} at {name}: {review['verdict']}. {review['headline']}")
-        for finding in review["findings"]:
-            print(f"  {finding['kind']}: {finding['setting']}", flush=True)
+        review(arguments.hms, changed, f"{harm} at {name}")
 
 
 if __name__ == "__main__":

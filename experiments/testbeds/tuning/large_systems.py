@@ -11,6 +11,8 @@ REPLICAS = 3
 BOTTLENECK, UTILIZATION = "compose-review-service", 0.65
 #: The services in each tier of the generated system, and the mean number of calls that each makes.
 TIERS = [(4, 2.0), (26, 1.5), (70, 1.0), (100, 0.0)]
+#: The requests of users a second, for each service of a generated system.
+RATE_PER_SERVICE = 25.0
 
 
 def media(hms: str, traces: Path, sampling: float, file: Path) -> None:
@@ -32,11 +34,13 @@ def bottleneck(hms: str, traces: Path, sampling: float, file: Path) -> None:
     file.write_text(re.sub(r"(?m)^peak = .*\n", "", before) + name + rest)
 
 
-def generated(rate: float, file: Path) -> None:
-    """200 services in four tiers. Their workers are 10 to 50 % busy."""
+def generated(services: int, file: Path) -> None:
+    """So many services in four tiers. Their workers are 10 to 50 % busy."""
     draw = random.Random(1)
-    tiers = [[f"t{tier}-{at}" for at in range(size)] for tier, (size, _) in enumerate(TIERS)]
-    rates = {name: rate / len(tiers[0]) for name in tiers[0]}
+    sizes = [max(1, size * services // sum(size for size, _ in TIERS)) for size, _ in TIERS[:-1]]
+    sizes.append(services - sum(sizes))
+    tiers = [[f"t{tier}-{at}" for at in range(size)] for tier, size in enumerate(sizes)]
+    rates = {name: RATE_PER_SERVICE * services / len(tiers[0]) for name in tiers[0]}
     calls: dict[str, dict[str, float]] = {name: {} for name in tiers[-1]}
     for callers, callees, (_, count) in zip(tiers, tiers[1:], TIERS, strict=False):
         for at, caller in enumerate(callers):

@@ -98,7 +98,10 @@ def main() -> None:
     systems: dict[str, Callable[[Path], None]] = {
         "media": lambda file: large_systems.media(*source, SAMPLING, file),
         "bottleneck": lambda file: large_systems.bottleneck(*source, SAMPLING, file),
-        "generated": lambda file: large_systems.generated(5_000, file),
+        "generated": lambda file: large_systems.generated(200, file),
+        "generated-10": lambda file: large_systems.generated(10, file),
+        "generated-25": lambda file: large_systems.generated(25, file),
+        "generated-50": lambda file: large_systems.generated(50, file),
         "media-small": lambda file: large_systems.media(*source, SMALL_SAMPLING, file),
         "bottleneck-small": lambda file: large_systems.bottleneck(*source, SMALL_SAMPLING, file),
     }
