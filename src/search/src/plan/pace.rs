@@ -8,6 +8,7 @@ use hms_study::outcomes::{Size, Table};
 
 use super::SearchPlan;
 use super::budget::{BySize, Share};
+use super::conditions::Condition;
 
 /// A search with fewer events takes about a minute at most, and is timed only under a time limit.
 const EVENTS_MIN: f64 = 2e8;
@@ -48,16 +49,25 @@ impl Pace {
     pub(crate) fn measure(plan: &SearchPlan, workers: usize) -> Pace {
         let inputs = plan.inputs();
         let simulated = if inputs.stack().systems.is_empty() { 1.0 } else { SIMULATED };
-        let time = |size: Size| simulated * size.seconds_of_run(inputs) / workers as f64;
+        let time = |size: Size| size.seconds_of_run(inputs) / workers as f64;
         if !plan.sizes.are_scaled() {
-            return Pace([time(Size::Whole); 3]);
+            return Pace([simulated * time(Size::Whole); 3]);
         }
 
+        // Only the requests of a settled run end early. Its set-up and its probes take as long.
         let share = if hms_trial::is_stationary(inputs.scenario()) { UNTIL_SETTLED } else { 1.0 };
-        let [search, survivors, verdict] = plan.sizes.all().map(|size| share * time(size));
+        let whole = time(plan.sizes.verdict);
+        let scaled = |size: Size| {
+            let to_end = time(size);
+            let of_requests = to_end.min(whole / f64::from(size.divisor()));
+            simulated * (to_end - (1.0 - share) * of_requests)
+        };
 
-        // A winner acts in most cases, so next to no trial of its verdict repeats another.
-        Pace([search, survivors, verdict / simulated])
+        // Next to no trial of a verdict repeats another, and those without a fault never settle.
+        let with_faults = plan.seeds.held_out_min as f64;
+        let without = ((Condition::ALL.len() - 1) * plan.seeds.held_out_others) as f64;
+        let verdict = whole * (share * with_faults + without) / (with_faults + without);
+        Pace([scaled(plan.sizes.search), scaled(plan.sizes.survivors), verdict])
     }
 
     /// The same, corrected by the trials that have run since.
