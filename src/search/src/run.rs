@@ -14,7 +14,6 @@ use crate::plan::seeds::Sample;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::objective::refuse_if_nothing_fails;
 use crate::rating::trials::{BASELINE, Trials};
-use crate::result::recommendation::RECOMMENDATION_FILE;
 use crate::result::{files, inheritance, tables};
 use crate::stages::answer::SearchResult;
 use crate::stages::evolve::with_parts;
@@ -200,7 +199,7 @@ fn write_result(folder: &Path, run: &Run<'_>, result: &SearchResult) -> Result<(
     let draft = Draft::of(folder)?;
     tables::write_finalists(&draft.path, &run.trials, &run.finalists, &run.names(), &result.front)?;
     files::write(&draft.path, run.plan, run.winner(), result)?;
-    Ok(draft.publish(&[RECOMMENDATION_FILE, files::RESULT_FILE])?)
+    Ok(draft.publish(&files::marks())?)
 }
 
 /// Stores the result, or else the tables and the best candidate so far.

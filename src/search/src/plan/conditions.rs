@@ -12,6 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::alterations::{Alteration, SCENARIOS};
 
+use crate::goals::limits::Constraint;
+
 /// The scenario, or a variant of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -27,6 +29,13 @@ pub enum Condition {
 }
 
 impl Condition {
+    /// Whether a limit holds here even if a campaign lifts it. A campaign's own limits hold in its
+    /// scenarios, and excuse no errors elsewhere.
+    pub(crate) fn always_keeps(self, limit: Constraint) -> bool {
+        self != Condition::Scenario
+            && matches!(limit, Constraint::ErrorRate | Constraint::FullResponses)
+    }
+
     /// All of them, the scenario first.
     pub const ALL: [Condition; 4] =
         [Condition::Scenario, Condition::NoFaults, Condition::FewErrors, Condition::HigherLoad];

@@ -39,6 +39,12 @@ fn stack_path(folder: &Path, name: &str) -> PathBuf {
     folder.join(BEST).join(format!("{name}.toml"))
 }
 
+/// The files by which commands find a result, relative to its folder. A search that has the last
+/// one has finished.
+pub(crate) fn marks() -> [PathBuf; 3] {
+    [stack_path(Path::new(""), RECOMMENDED), RECOMMENDATION_FILE.into(), RESULT_FILE.into()]
+}
+
 fn point_path(folder: &Path, point: usize) -> PathBuf {
     stack_path(folder, &format!("point-{point}"))
 }

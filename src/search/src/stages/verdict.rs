@@ -163,10 +163,7 @@ impl Hearing<'_> {
         let optimized = criteria.over(&after);
 
         let is_violated = |limit: &Constraint| {
-            // A campaign's own limits hold in its scenarios, and excuse no errors elsewhere.
-            let guards_users = condition != Condition::Scenario
-                && matches!(limit, Constraint::ErrorRate | Constraint::FullResponses);
-            (guards_users || !criteria.trades(*limit))
+            (condition.always_keeps(*limit) || !criteria.trades(*limit))
                 && criteria.excess(*limit, &baseline, &optimized) > 0.0
         };
         let violated = Constraint::ALL.into_iter().filter(is_violated).collect();

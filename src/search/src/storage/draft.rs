@@ -1,13 +1,14 @@
 //! Replaces the files of a result together.
 //!
-//! A result is written into a copy of its folder, and then moved over the earlier one. Moving needs
-//! no space, so a full disk leaves the earlier result whole. While files are moved, the folder lacks
-//! those that mark a search as finished, so no command can read parts of two results.
+//! A result is written into a copy of its folder, and then changes places with the earlier one. That
+//! needs no space, so a full disk leaves the earlier result whole, and after any other error the
+//! files go back. Meanwhile the folder lacks the files by which commands find a result, so none can
+//! read parts of two.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use hms_inputs::files::{self, FileError};
+use hms_inputs::files::FileError;
 
 use super::{BEST, LOCK, TRIAL_LOG};
 
@@ -18,23 +19,23 @@ const PARTS: [&str; 3] = ["", BEST, "stress"];
 /// A copy of a search's folder, which is removed when it is dropped.
 pub(crate) struct Draft<'a> {
     folder: &'a Path,
+    /// Where the next result is written.
     pub(crate) path: PathBuf,
-    /// The files that it began with, relative to the folder.
-    earlier: Vec<PathBuf>,
 }
 
 impl<'a> Draft<'a> {
     /// Copies a folder. The copies are links where the file system has them, which is safe since
     /// files are only ever replaced.
     pub(crate) fn of(folder: &'a Path) -> Result<Self, FileError> {
-        let draft = Draft { folder, path: folder.join(DRAFT), earlier: files_in(folder) };
-
         // A process that was killed has left its draft.
-        if draft.path.exists() {
-            fs::remove_dir_all(&draft.path).map_err(FileError::new("remove", &draft.path))?;
+        let place = folder.join(DRAFT);
+        if place.exists() {
+            fs::remove_dir_all(&place).map_err(FileError::new("remove", &place))?;
         }
-        for name in &draft.earlier {
-            let [from, to] = [folder, &draft.path].map(|place| place.join(name));
+
+        let draft = Draft { folder, path: place.join("next") };
+        for name in files_in(folder) {
+            let [from, to] = [folder, &draft.path].map(|place| place.join(&name));
             make_parent(&to)?;
             let copied = fs::hard_link(&from, &to).or_else(|_| fs::copy(&from, &to).map(drop));
             copied.map_err(FileError::new("write", &to))?;
@@ -43,29 +44,49 @@ impl<'a> Draft<'a> {
     }
 
     /// Gives the folder the files of the draft. The `marks` go first, and come back last in their order.
-    pub(crate) fn publish(self, marks: &[&str]) -> Result<(), FileError> {
-        let marks: Vec<PathBuf> = marks.iter().map(PathBuf::from).collect();
-        let mut present = files_in(&self.path);
-        let gone = self.earlier.iter().filter(|name| !present.contains(name));
-        for name in marks.iter().rev().chain(gone) {
-            files::remove(&self.folder.join(name))?;
-        }
+    pub(crate) fn publish(self, marks: &[PathBuf]) -> Result<(), FileError> {
+        let differs = |name: &PathBuf| {
+            let [old, new] = [self.folder, &self.path].map(|place| fs::read(place.join(name)).ok());
+            old != new && !marks.contains(name)
+        };
+        let to_move = |place: &Path| {
+            let names = files_in(place).into_iter().filter(differs).chain(marks.iter().cloned());
+            Vec::from_iter(names.filter(|name| place.join(name).is_file()))
+        };
 
-        present.retain(|name| !marks.contains(name));
-        for name in present.iter().chain(&marks) {
-            let to = self.folder.join(name);
-            make_parent(&to)?;
-            fs::rename(self.path.join(name), &to).map_err(FileError::new("write", &to))?;
+        let aside = self.folder.join(DRAFT).join("earlier");
+        let mut moves = Vec::new();
+        for name in to_move(self.folder).into_iter().rev() {
+            moves.push([self.folder, &aside].map(|place| place.join(&name)));
         }
-        Ok(())
+        for name in to_move(&self.path) {
+            moves.push([&self.path, self.folder].map(|place| place.join(&name)));
+        }
+        move_all(&moves)
     }
 }
 
 impl Drop for Draft<'_> {
     fn drop(&mut self) {
         // The next draft removes what is left.
-        let _ = fs::remove_dir_all(&self.path);
+        let _ = fs::remove_dir_all(self.folder.join(DRAFT));
     }
+}
+
+/// Moves each file from the first path to the second, or none.
+fn move_all(moves: &[[PathBuf; 2]]) -> Result<(), FileError> {
+    for (done, [from, to]) in moves.iter().enumerate() {
+        let moved = make_parent(to)
+            .and_then(|()| fs::rename(from, to).map_err(FileError::new("move", from)));
+        if moved.is_err() {
+            for [from, to] in moves[..done].iter().rev() {
+                // The first error is the one to report.
+                let _ = fs::rename(to, from);
+            }
+            return moved;
+        }
+    }
+    Ok(())
 }
 
 fn make_parent(file: &Path) -> Result<(), FileError> {
@@ -86,4 +107,29 @@ fn files_in(folder: &Path) -> Vec<PathBuf> {
         }
     }
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use hms_inputs::files::replace;
+
+    use super::*;
+
+    #[test]
+    fn a_file_that_cannot_take_its_place_brings_all_earlier_ones_back() {
+        let place = tempfile::tempdir().unwrap();
+        let folder = place.path();
+        let names = ["answer.json", "report.md", "best/recommended.toml"];
+        names.iter().for_each(|name| replace(&folder.join(name), b"earlier").unwrap());
+        fs::create_dir_all(folder.join("best/point-1.toml/in the way")).unwrap();
+
+        let draft = Draft::of(folder).unwrap();
+        for name in names.iter().chain(&["best/point-1.toml", "front.svg"]) {
+            replace(&draft.path.join(name), b"next").unwrap();
+        }
+        assert!(draft.publish(&["answer.json".into()]).is_err());
+
+        assert_eq!(names.map(|name| fs::read(folder.join(name)).unwrap()), [b"earlier"; 3]);
+        assert!(!folder.join("front.svg").exists() && !folder.join(DRAFT).exists());
+    }
 }

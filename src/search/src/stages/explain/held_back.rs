@@ -1,10 +1,10 @@
 //! What has held a search back: a limit that a better candidate has broken, and trials that failed.
 
-use hms_study::units::signed_change;
 use serde::{Deserialize, Serialize};
 
 use crate::genes::space::Changes;
 use crate::goals::limits::Constraint;
+use crate::goals::objective::Objective;
 use crate::plan::SearchError;
 use crate::plan::change::stored_changes;
 use crate::plan::conditions::Condition;
@@ -20,10 +20,11 @@ const LEAD_MIN: f64 = 0.05;
 pub struct HeldBack {
     /// Its changes in words.
     pub changes: Vec<String>,
-    /// The share of the baseline's loss that it removes on the search seeds.
+    /// The share of the baseline's loss that it removes on the search seeds, as a mean of all
+    /// objectives.
     pub gain: f64,
-    /// The same for the recommendation.
-    pub recommended_gain: f64,
+    /// Each objective there in words, such as `error rate 31 % → 0.3 %`.
+    pub figures: Vec<String>,
     /// The limit.
     #[serde(flatten)]
     pub broken: BrokenLimit,
@@ -34,16 +35,10 @@ pub struct HeldBack {
 impl HeldBack {
     /// A heading with its sentences.
     pub fn section(&self) -> (String, Vec<String>) {
-        let recommended = if self.recommended_gain == 0.0 {
-            String::new()
-        } else {
-            format!(", and the winner by {} %", signed_change(self.recommended_gain))
-        };
         let sentences = vec![
             format!(
-                "On the search seeds, another candidate changes the loss by {} %{recommended}. It \
-                 has not met the checks for harm.",
-                signed_change(self.gain)
+                "A candidate that has not met the checks for harm gives this on the search seeds: {}.",
+                self.figures.join("; ")
             ),
             format!("It exceeds a limit {}.", self.broken.text()),
             format!("Its changes: {}.", self.changes.join("; ")),
@@ -97,33 +92,35 @@ impl Run<'_> {
         let Run { plan, trials, search, .. } = self;
         let seeds = search.member_seeds();
         let baseline = trials.mean(BASELINE, (Condition::Scenario, seeds)).ok()?;
-        let gain_and_score = |changes: &Changes| {
+        let measured = |changes: &Changes| {
             let has_run = trials.seeds_run(changes, seeds).len() == seeds.len();
             let own = has_run.then(|| trials.mean(changes, (Condition::Scenario, seeds)))?.ok()?;
-            let score = search.scoring.score(&baseline, &own, plan.space.size(changes));
-            Some((search.scoring.gain(&baseline, &own), score))
+            Some((search.scoring.score(&baseline, &own, plan.space.size(changes)), own))
         };
 
-        let (recommended_gain, score) = gain_and_score(recommended)?;
-        let mut to_beat = score + LEAD_MIN;
+        let mut to_beat = measured(recommended)?.0 + LEAD_MIN;
         let mut best = None;
         for changes in self.candidates() {
             // Lifting a limit would not help one that is known to do harm.
-            if let Some((gain, score)) = gain_and_score(changes).filter(|own| own.1 > to_beat)
+            if let Some((score, own)) = measured(changes).filter(|(score, _)| *score > to_beat)
                 && !trials.does_harm(changes)
                 && let Some(broken) = trials.broken_limit(changes)
+                && !broken.condition.always_keeps(broken.limit)
             {
                 to_beat = score;
-                best = Some((changes, gain, broken));
+                best = Some((changes, own, broken));
             }
         }
 
-        let (changes, gain, broken) = best?;
-        let changes = stored_changes(plan, changes).into_iter().map(|change| change.text).collect();
+        let (changes, own, broken) = best?;
+        let figure = |(at, objective): (usize, &Objective)| {
+            let [before, after] = [&baseline, &own].map(|side| objective.value(side.loss(at)));
+            format!("{} {} → {}", objective.phrase(), objective.text(before), objective.text(after))
+        };
         Some(HeldBack {
-            changes,
-            gain,
-            recommended_gain,
+            changes: stored_changes(plan, changes).into_iter().map(|change| change.text).collect(),
+            gain: search.scoring.gain(&baseline, &own),
+            figures: trials.criteria().objectives.iter().enumerate().map(figure).collect(),
             lift: self.way_to_lift(broken.limit),
             broken,
         })

@@ -142,10 +142,10 @@ impl Run<'_> {
     /// since its repair would have to meet them again.
     pub(super) fn check_under_stress(&mut self) -> Result<(), Stopped> {
         let earlier_objections = self.guard.objections.len();
-        let mut test = self.attack(Breadth::CounterCases)?;
+        let mut test = self.attack(Breadth::CounterCases, &[])?;
         if self.guard.objections.len() == earlier_objections || !self.guard.wants_another() {
             self.guard.objections.truncate(earlier_objections);
-            test = self.attack(Breadth::All)?;
+            test = self.attack(Breadth::All, &test.cases)?;
         }
 
         // Where the scenario's own faults are assumed, those of the stress test are as likely.
@@ -158,13 +158,19 @@ impl Run<'_> {
     }
 
     /// Searches for faults under which the candidate is worse than the baseline. Then tests these,
-    /// and the faults that have rejected earlier candidates.
-    fn attack(&mut self, breadth: Breadth) -> Result<StressTest, Stopped> {
+    /// the faults of the `known` setbacks, and those that have rejected earlier candidates.
+    fn attack(&mut self, breadth: Breadth, known: &[StressFinding]) -> Result<StressTest, Stopped> {
         let plan = self.plan;
         let candidate = &self.guard.checked;
         let (mut suspects, tried) = self
             .trials
             .at(plan.sizes.search, |trials| find_weaknesses(trials, candidate, breadth))?;
+
+        for finding in known.iter().filter(|finding| finding.setback.is_some()) {
+            if !suspects.contains(&finding.injected) {
+                suspects.push(finding.injected.clone());
+            }
+        }
 
         let added = self.guard.rejecting_faults.clone();
         suspects.retain(|faults| !added.contains(faults));

@@ -92,6 +92,7 @@ impl<'a> Comparison<'a> {
                 seen.is_unreachable || old.policy.connect_timeout.is_none()
             }
             Trigger::ErrorResponse => has(AttemptFailure::Error) || has(AttemptFailure::Overload),
+            // A retry needs `retry.attempt_least`, which is never zero, before the deadline.
             Trigger::TimedOut if is_plain && old.policy.proxy == new.policy.proxy => {
                 seen.last_early_timeout > 0
             }
