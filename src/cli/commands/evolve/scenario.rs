@@ -44,7 +44,7 @@ impl From<SearchError> for Failure {
             | SearchError::NothingToTune { .. }
             | SearchError::NothingFails { .. } => Failure::Invalid(error.to_string()),
             SearchError::Workers(_) => Failure::Incomplete(error.to_string()),
-            SearchError::TrialFailed(_) | SearchError::CandidatesFailed(_) => {
+            SearchError::TrialFailed(_) | SearchError::CandidatesFailed { .. } => {
                 Failure::Failed(error.to_string())
             }
         }

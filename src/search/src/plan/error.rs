@@ -4,7 +4,6 @@ use hms_inputs::InputError;
 use hms_study::outcomes::{GridError, Stopped};
 use thiserror::Error;
 
-use crate::rating::fate::Failures;
 use crate::storage::EvolveError;
 use crate::storage::no_recommendation::NoRecommendation;
 
@@ -70,12 +69,15 @@ pub enum SearchError {
     TrialFailed(String),
     /// A trial of every candidate has ended with an error.
     #[error(
-        "every candidate has failed ({} in all), so nothing is known about other settings. The \
-         first error:\n{}",
-        .0.candidates,
-        .0.first_error
+        "every candidate has failed ({candidates} in all), so nothing is known about other \
+         settings. The first error:\n{first_error}"
     )]
-    CandidatesFailed(Failures),
+    CandidatesFailed {
+        /// How many they are.
+        candidates: usize,
+        /// The error of the first.
+        first_error: String,
+    },
     /// The other machines cannot run the trials.
     #[error(
         "{0}\nRepeat the command to go on from the finished trials; add --resume if --out names \

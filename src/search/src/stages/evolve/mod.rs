@@ -105,6 +105,8 @@ pub(crate) struct Search<'a> {
     past_violations: BTreeSet<(usize, Hurdle)>,
     /// For each candidate that has exceeded a limit, where it did.
     exceeded: BTreeMap<Changes, Condition>,
+    /// The best child that only exceeds a limit under the scenario's faults.
+    costly: Option<Rated>,
     /// The trials between generations, such as the gate's. They come on top of the budget.
     gate_trials: u64,
     /// The candidates whose results the algorithm waits for, with their ids there.
@@ -189,6 +191,7 @@ impl<'a> Search<'a> {
             effects: BTreeMap::new(),
             past_violations: BTreeSet::new(),
             exceeded: BTreeMap::new(),
+            costly: None,
             gate_trials: 0,
             pending: Vec::new(),
             trade_offs: trade_offs::all(objectives),
@@ -296,10 +299,15 @@ impl<'a> Search<'a> {
         &self.population[0].changes
     }
 
-    /// The best members that are worth their price.
+    /// The best members that are worth their price. Without any, it is the best child that exceeds a
+    /// limit: the verdict warns of that, and users may prefer it to no gain at all.
     pub(crate) fn finalists(&self) -> Vec<Changes> {
-        let best = self.population.iter().filter(|member| member.score > 0.0);
-        best.take(FINALISTS).map(|member| member.changes.clone()).collect()
+        let mut best: Vec<&Rated> =
+            self.population.iter().filter(|member| member.score > 0.0).collect();
+        if best.is_empty() {
+            best.extend(&self.costly);
+        }
+        best.into_iter().take(FINALISTS).map(|member| member.changes.clone()).collect()
     }
 
     fn member(&self, changes: &Changes) -> Option<&Rated> {

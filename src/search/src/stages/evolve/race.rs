@@ -27,7 +27,7 @@ use crate::plan::method::Part;
 use crate::plan::seeds::Sample;
 use crate::rating::scoring::REMEDY_PRICE;
 use crate::rating::trials::{BASELINE, Trials};
-use crate::rating::{Rated, rank, rate_one};
+use crate::rating::{Obstacle, Rated, rank, rate_one};
 
 /// The factor by which the cases grow from the first round to the second.
 const CASES_GROWTH: usize = 3;
@@ -98,6 +98,7 @@ impl Search<'_> {
             // them.
             let rated = rate_one(trials, &self.scoring, &rated.changes, self.full_sample())?;
             self.note_obstacle(&rated);
+            self.note_if_costly(trials, &rated);
             if rated.is_feasible() {
                 self.select_population(vec![rated]);
             } else if blocked.as_ref().is_none_or(|other| rated.score > other.score) {
@@ -106,6 +107,18 @@ impl Search<'_> {
         }
 
         Ok(blocked.filter(|blocked| blocked.score > self.population[0].score))
+    }
+
+    /// Keeps the best child that only exceeds a limit under the scenario's faults. A collapse is more
+    /// than a cost, and a campaign has stated its limits itself.
+    fn note_if_costly(&mut self, trials: &Trials<'_>, child: &Rated) {
+        let is_costly = matches!(child.obstacle, Some(Obstacle::Limit(Condition::Scenario)))
+            && child.violation.is_finite()
+            && self.plan.campaign().is_none()
+            && trials.collapses(&child.changes).is_empty();
+        if is_costly && child.score > self.costly.as_ref().map_or(0.0, |best| best.score) {
+            self.costly = Some(child.clone());
+        }
     }
 
     /// Applies the stopping rule, and returns the children that go on to run all cases.

@@ -135,6 +135,9 @@ impl Search<'_> {
             genetic.forget_tries();
         }
 
+        // The fallback finalist may be the rejected candidate, which would be chosen again forever.
+        self.costly = None;
+
         self.gate_trials = trials.count() - used;
         self.last_progress = used;
         self.share_population();

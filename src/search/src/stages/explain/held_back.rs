@@ -69,7 +69,9 @@ impl Run<'_> {
     /// Ends a search that has learned nothing, since a trial of each of its candidates has failed.
     pub(in crate::stages) fn refuse_if_all_have_failed(&mut self) -> Result<(), SearchError> {
         match self.failures().filter(|failed| failed.candidates == self.candidates().count()) {
-            Some(failures) => Err(SearchError::CandidatesFailed(failures)),
+            Some(Failures { candidates, first_error }) => {
+                Err(SearchError::CandidatesFailed { candidates, first_error })
+            }
             None => Ok(()),
         }
     }
