@@ -150,7 +150,8 @@ fn has_incident(Trial { scenario, .. }: &Trial, outcome: &Outcome) -> bool {
         match row.kind {
             TraceKind::AgentStarting { agent, .. } => _ = starts.insert(agent, row.at),
             TraceKind::AgentReady { agent, .. } => {
-                if starts.remove(&agent).is_some_and(|began| row.at - began >= QUICK_START) {
+                let time = starts.remove(&agent).map(|began| row.at - began);
+                if time >= Some(QUICK_START) {
                     return true;
                 }
             }
