@@ -331,11 +331,19 @@ fn with_a_hanging_replica() -> Bench {
 }
 
 fn check_stress_test_against_short_timeouts(size: &[&str]) {
-    let bench = with_a_hanging_replica();
+    // For a second, two replicas hang. Only a timeout below 500 ms saves the requests that meet both.
+    let hang = |times: &str, replica: u32| {
+        let target = format!("{{ service = \"store\", replica = {replica} }}");
+        format!("[[fault]]\nkind = \"hang\"\n{times}\ntarget = {target}\n")
+    };
+    let system =
+        SCENARIO.replace("\"store\" }", "\"store\", timeout = \"2s\" }") + "timeout = \"1s\"\n";
+    let hangs = hang("at = \"5s\"\nfor = \"8s\"", 0) + &hang("at = \"8s\"\nfor = \"1s\"", 1);
+    let bench = bench_with(&format!("{system}{hangs}"));
     let delay = "[[fault]]\nkind = \"delay\"\nat = \"5s\"\nfor = \"5s\"\ndelay = \"500ms\"\n\
         target = { service = \"store\" }\n";
-    let scenario = fs::read_to_string(bench.path("mine.toml")).unwrap();
-    bench.write("delayed.toml", &format!("{}{delay}", scenario.split("[[fault]]").next().unwrap()));
+    bench.write("delayed.toml", &format!("{system}{delay}"));
+
     // The error rate of a search's result when calls are delayed.
     let search = |seed: u32, flags: &[&str]| {
         let (seed, out) = (seed.to_string(), format!("out{seed}{}", flags.concat()));
@@ -345,9 +353,8 @@ fn check_stress_test_against_short_timeouts(size: &[&str]) {
         assert_eq!(answer["stress"].is_null(), !flags.is_empty(), "{answer:#}");
         error_rate(&bench, &["delayed.toml", "--stack", &out])
     };
-    // Without the stress test it is chance whether the timeout is long enough.
-    let unlucky = (1..=10).find(|seed| search(*seed, &["--no-stress"]) > 0.1);
-    assert!(search(unlucky.expect("a timeout is too short"), &[]) < 0.01);
+    assert!(search(1, &["--no-stress"]) > 0.1);
+    assert!(search(1, &[]) < 0.01);
 }
 
 #[test]

@@ -222,6 +222,7 @@ impl Watch<'_> {
                     Phase::Searching { generation, text, .. } => {
                         &format!("Generation {generation}: {text}")
                     }
+                    Phase::Polishing => "Trying single changes of the best candidate…",
                     Phase::Stressing | Phase::Reviewing => {
                         "Looking for faults under which the best candidate is worse…"
                     }

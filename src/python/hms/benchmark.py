@@ -107,20 +107,30 @@ class Benchmark:
                 kept[gene] = value
         return kept
 
-    def measure(self, changes: Changes, cases: Iterable[int], *, other_conditions: bool = False) -> Measurement:
+    def measure(self, changes: Changes, cases: Iterable[int], *, other_conditions: bool = False, priced: bool = False) -> Measurement:
         """Run a candidate and the baseline in some cases, numbered from 0.
 
-        With `other_conditions` the limits also have to hold without the scenario's faults, as they do in `judge`.
+        With `other_conditions` the limits also have to hold without the scenario's faults, as they do in `judge`,
+        and the candidate has to pass the hazards that `gate` has found. If it is `priced`, the loss includes the
+        prices of its changes and of what it uses, as in HMS's own search.
         """
         numbers = [whole("case", case) for case in cases]
-        return Measurement(*self._native.measure(_positions(changes), numbers, other_conditions))
+        loss, price, violation = self._native.measure(_positions(changes), numbers, other_conditions)
+        return Measurement(loss + price if priced else loss, violation)
+
+    def gate(self, changes: Changes) -> dict[int, int]:
+        """Check the best candidate so far for harm, as `hms evolve` does once, halfway. Return it, or else its repair.
+
+        That takes none of the `budget`, and neither do the hazards in `measure`.
+        """
+        return self._native.gate(_positions(changes))
 
     def judge(self, changes: Changes) -> Judgement:
         """Run a result on the fresh seeds, which are the same for all methods. Do not choose among candidates by it."""
         return Judgement(*self._native.judge(_positions(changes)), len(changes))
 
     def answer(self, changes: Changes) -> Answer:
-        """Prune, repair and confirm a method's best candidate as `hms evolve` does, and judge what is then recommended."""
+        """Polish, repair and confirm a method's best candidate as `hms evolve` does, and judge what is then recommended."""
         judged, details = self._native.answer(_positions(changes))
         return Answer(*judged, *details)
 

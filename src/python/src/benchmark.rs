@@ -90,14 +90,14 @@ impl Benchmark {
         self.testbed.is_valid(&candidate)
     }
 
-    /// The loss and the violation.
+    /// The loss, the price and the violation.
     fn measure(
         &mut self,
         py: Python<'_>,
         candidate: Candidate,
         cases: Vec<usize>,
         other_conditions: bool,
-    ) -> PyResult<(f64, f64)> {
+    ) -> PyResult<(f64, f64, f64)> {
         self.check(&candidate)?;
         let count = self.testbed.cases();
         if cases.is_empty() || cases.iter().any(|case| *case >= count) {
@@ -106,7 +106,13 @@ impl Benchmark {
         let measured = with_table(py, &self.cache, |table| {
             self.testbed.measure(table, &candidate, &cases, other_conditions)
         })?;
-        Ok((measured.loss, measured.violation))
+        Ok((measured.loss, measured.price, measured.violation))
+    }
+
+    /// The candidate if it passes the gate, or else its repair.
+    fn gate(&mut self, py: Python<'_>, candidate: Candidate) -> PyResult<Candidate> {
+        self.check(&candidate)?;
+        with_table(py, &self.cache, |table| self.testbed.gate(table, &candidate))
     }
 
     /// The loss, the objective, the baseline's, and whether it is feasible.

@@ -37,6 +37,21 @@ def test_the_best_candidate_of_a_rival_is_repaired_at_the_gate_before_it_is_judg
     assert answer.trials_used > 100
 
 
+def test_a_rival_sees_the_prices_and_the_hazards_that_the_gate_has_found() -> None:
+    problem = hms.Benchmark("calls-v2", trials=100)
+    position, gene = next((at, gene) for at, gene in enumerate(problem.genes) if gene.name == "web → prices: timeout")
+    hasty = {position: [value.text for value in gene.values].index("150 ms")}
+    cases = range(problem.usual_cases)
+    before = problem.measure(hasty, cases, other_conditions=True)
+    assert before.violation == 0 and 0.01 < problem.measure(hasty, cases, priced=True).loss - before.loss < 0.05
+
+    trials = problem.trials
+    repaired = problem.gate(hasty)
+    assert problem.measure(hasty, cases, other_conditions=True).violation > 0 and problem.trials == trials
+    after = problem.measure(repaired, cases, other_conditions=True)
+    assert repaired != hasty and after.violation == 0 and after.loss < 1
+
+
 def test_what_is_not_valid_is_refused_and_can_be_repaired() -> None:
     problem = hms.Benchmark("gossip-v1")
     assert problem.repair({0: 0, 999: 0}) == {0: 0}

@@ -7,6 +7,7 @@
 //! 2. **Crossover.** The best member gets the remedies of the others, one after another. Each child
 //!    is evaluated before the next is made, so a remedy stays only if it helps beside those before
 //!    it. This is optimal mixing (Thierens and Bosman 2011), with [`Remedies`] as its linkage model.
+//!    Candidates that have lost can donate too, by a [`Gift`].
 //! 3. **Survival.** The best [`POPULATION`] feasible candidates among parents and children survive
 //!    (elitist truncation selection).
 //!
@@ -84,11 +85,28 @@ struct Child {
     operator: Operator,
 }
 
-/// A pending crossover: the remedies that the best member is to take from a donor.
+/// Some remedies of a candidate that is no member, for the best member to try.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Gift {
+    /// That candidate.
+    pub donor: ChangeList,
+    /// They replace the recipient's own forms of the same remedies.
+    pub changes: ChangeList,
+}
+
+/// A pending crossover: the remedies that the best member is to take from a donor, and their changes.
 #[derive(Clone, Debug)]
 struct Donation {
     donor: ChangeList,
     remedies: BTreeSet<usize>,
+    changes: ChangeList,
+}
+
+impl Donation {
+    fn new(of: &impl Remedies, donor: &ChangeList, remedies: BTreeSet<usize>) -> Donation {
+        let changes = remedies.iter().flat_map(|remedy| of.part(donor, *remedy)).collect();
+        Donation { donor: donor.clone(), remedies, changes }
+    }
 }
 
 /// The algorithm, for one objective. Its first candidate is the baseline, which has no changes.
@@ -125,6 +143,9 @@ pub struct OptimalMixing<R> {
     donations: Option<VecDeque<Donation>>,
     /// The forms of remedies that the best member has had or was offered.
     offered: BTreeSet<ChangeList>,
+    /// What other candidates have to give, the most promising first, and what they have given.
+    gifts: Vec<Gift>,
+    given: BTreeSet<ChangeList>,
 }
 
 impl<R: Remedies> OptimalMixing<R> {
@@ -149,6 +170,8 @@ impl<R: Remedies> OptimalMixing<R> {
             has_mutated: false,
             donations: None,
             offered: BTreeSet::new(),
+            gifts: Vec::new(),
+            given: BTreeSet::new(),
         };
         algorithm.queue(ChangeList::new());
         algorithm
@@ -177,10 +200,17 @@ impl<R: Remedies> OptimalMixing<R> {
         }
     }
 
-    /// Gives every mutation its first chance again. One that added nothing beside a remedy may be
-    /// needed once that remedy has turned out to be infeasible.
+    /// Replaces the gifts, the most promising first. Each is given once, after the remedies of the
+    /// members. A remedy that loses alone may win beside those of the best member.
+    pub fn replace_gifts(&mut self, gifts: Vec<Gift>) {
+        self.gifts = gifts;
+    }
+
+    /// Gives every mutation and every gift its first chance again. One that added nothing beside a
+    /// remedy may be needed once that remedy has turned out to be infeasible.
     pub fn forget_tries(&mut self) {
         self.tries.clear();
+        self.given.clear();
     }
 
     /// Selects the parent of a mutant, and returns its row. While the search makes progress, that
@@ -273,7 +303,7 @@ impl<R: Remedies> OptimalMixing<R> {
                 if let Some(only) = new.first().filter(|_| new.len() == 1) {
                     self.offered.insert(remedies.part(donor, *only));
                 }
-                donations.push_back(Donation { donor: donor.clone(), remedies: new });
+                donations.push_back(Donation::new(remedies, donor, new));
             }
         }
 
@@ -281,13 +311,23 @@ impl<R: Remedies> OptimalMixing<R> {
         for donor in donors {
             for remedy in remedies_in(donor) {
                 if self.offered.insert(remedies.part(donor, remedy)) {
-                    donations
-                        .push_back(Donation { donor: donor.clone(), remedies: [remedy].into() });
+                    donations.push_back(Donation::new(remedies, donor, [remedy].into()));
                 }
             }
         }
 
         donations.truncate(self.crossovers);
+
+        // A gift that would only make its donor again waits for another recipient.
+        for Gift { donor, changes } in &self.gifts {
+            let given = remedies_in(changes);
+            let is_new = remedies.differing(best, donor) != given
+                || given.iter().any(|at| remedies.part(donor, *at) != remedies.part(changes, *at));
+            if donations.len() < self.crossovers && is_new && self.given.insert(changes.clone()) {
+                let [donor, changes] = [donor, changes].map(Clone::clone);
+                donations.push_back(Donation { donor, remedies: given, changes });
+            }
+        }
         donations
     }
 
@@ -300,11 +340,11 @@ impl<R: Remedies> OptimalMixing<R> {
 
         // The recipient is the best member as of now, so it has the donations that have helped.
         let best = self.genomes.first()?;
-        while let Some(Donation { donor, remedies }) = self.donations.as_mut()?.pop_front() {
-            let is_given = |gene: &usize| remedies.contains(&self.remedies.remedy_of(*gene));
+        while let Some(donation) = self.donations.as_mut()?.pop_front() {
+            let Donation { donor, remedies, changes } = donation;
             let mut child = best.clone();
-            child.retain(|gene, _| !is_given(gene));
-            child.extend(donor.iter().filter(|(gene, _)| is_given(gene)));
+            child.retain(|gene, _| !remedies.contains(&self.remedies.remedy_of(*gene)));
+            child.extend(changes);
 
             let Some(changes) = self.remedies.complete(&child, best, 1) else { continue };
             if !self.measured.contains(&changes) {
@@ -426,6 +466,7 @@ impl<R: Remedies> Algorithm for OptimalMixing<R> {
         self.outstanding.clear();
         self.waiting.clear();
         self.offered.clear();
+        self.given.clear();
         self.has_mutated = false;
         self.donations = None;
         for changes in starts.iter().cloned().chain([ChangeList::new()]) {
@@ -522,6 +563,27 @@ mod tests {
         let (_, origin) = history.iter().find(|(changes, _)| *changes == best).unwrap();
         let [first, second] = origin.parents.map(|parent| &history[parent.unwrap() as usize].0);
         assert_eq!(best, first.clone().into_iter().chain(second.clone()).collect());
+    }
+
+    #[test]
+    fn a_gift_of_a_candidate_that_has_lost_is_crossed_with_the_best_member() {
+        // No mutant of the first generation has these two values together.
+        let gift = ChangeList::from([(3, 6), (17, 4)]);
+        let mut algorithm = OptimalMixing::new(Blind, 20, 20, Rng::new(Seed(1), 0));
+        algorithm.replace_gifts(vec![Gift { donor: gift.clone(), changes: gift.clone() }]);
+
+        let mut with_gift = Vec::new();
+        while algorithm.generation() < 3 {
+            let Some(asked) = algorithm.ask() else { continue };
+            let (id, changes) = (asked.id, asked.genome.clone());
+            let has_gift = gift.iter().all(|(gene, value)| changes.get(gene) == Some(value));
+            if has_gift && OPERATORS[usize::from(asked.origin.applied.operator)] == "crossover" {
+                with_gift.push((algorithm.generation(), changes.len()));
+            }
+            let loss = if has_gift { f64::NAN } else { loss(&changes) };
+            algorithm.tell(id, Measured::feasible(&[loss]));
+        }
+        assert_eq!(with_gift.first(), Some(&(0, 5)), "{with_gift:?}");
     }
 
     #[test]

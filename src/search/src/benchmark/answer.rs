@@ -5,6 +5,7 @@ use serde::Serialize;
 
 use super::testbed::JUDGE;
 use super::{Candidate, Judgement, Testbed};
+use crate::genes::difference::with_overrides;
 use crate::plan::change::stored_changes;
 use crate::plan::method::Stage;
 use crate::plan::tolerance::Tolerance;
@@ -12,7 +13,11 @@ use crate::plan::{SearchError, SearchPlan};
 use crate::rating::rate;
 use crate::rating::trials::Trials;
 use crate::stages::choice::choose_among;
+use crate::stages::evolve::race::Track;
 use crate::stages::{Run, Surroundings};
+
+/// What follows the generations, or the trials of another method.
+const LAST_STAGES: [Stage; 4] = [Stage::Polish, Stage::Choose, Stage::Guard, Stage::Confirm];
 
 /// What a method recommends in the end; the baseline if it confirms nothing.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -33,32 +38,56 @@ impl Testbed {
     pub(super) fn search(&self, table: &Table<'_>) -> Result<Answer, SearchError> {
         let plan = &self.plan;
         let mut run = Run::begin(Trials::new(plan, table), 0, Surroundings::quiet(&|_| Ok(())))?;
-        run.perform(&[Stage::Evolve, Stage::Choose, Stage::Guard, Stage::Confirm])?;
+        run.perform(&[Stage::Evolve])?;
+        run.perform(&LAST_STAGES)?;
         self.judge_answer(table, run.recommended(), table.trials_read())
     }
 
-    /// Treats the best candidate of another method as `hms evolve` treats its own: it is pruned,
+    /// Treats the best candidate of another method as `hms evolve` treats its own: it is polished,
     /// repaired until it passes the gate, and confirmed. Then judges what is recommended. The
     /// `table` has to be new, since its trials count.
     ///
     /// # Errors
     /// [`SearchError`], if it was stopped.
     pub fn answer(&self, table: &Table<'_>, best: &Candidate) -> Result<Answer, SearchError> {
-        let plan = &self.plan;
-        let mut run = Run::begin(Trials::new(plan, table), 0, Surroundings::quiet(&|_| Ok(())))?;
+        let mut run = self.resume(table)?;
 
-        // Needless changes may cost more than the others gain, and would keep it from the choice.
-        let seeds = run.search.choice_seeds();
-        let pruned =
-            choose_among(&mut run.trials, &run.search.scoring, std::slice::from_ref(best), &seeds)?;
-        run.search.adopt_whole(&mut run.trials, &pruned[0].changes)?;
-
-        run.perform(&[Stage::Choose, Stage::Guard, Stage::Confirm])?;
+        // Needless changes may cost more than the others gain, and would keep it from the lead.
+        let Run { search, trials, .. } = &mut run;
+        let track = Track { seeds: &search.choice_seeds(), scoring: search.scoring.clone() };
+        let simplest = choose_among(trials, search, &track, std::slice::from_ref(best))?;
+        search.adopt_whole(trials, &simplest[0].changes)?;
+        run.perform(&LAST_STAGES)?;
 
         // The method has run the search seeds with its best candidate and the baseline already.
-        let shared = self.trials().min(2 * plan.seeds.members);
-        let used = table.trials_read() + (self.trials() - shared) as u64;
+        let shared = self.trials().min(2 * self.plan.seeds.members);
+        let used = table.trials_read() + self.gate_trials + (self.trials() - shared) as u64;
         self.judge_answer(table, run.recommended(), used)
+    }
+
+    /// Shows a method's best candidate to the gate, as `hms evolve` shows its leader halfway. Returns
+    /// it, or its repair if it is rejected. From then on, [`Testbed::measure`] knows the hazards that
+    /// the gate has found. That takes none of the method's trials. The `table` has to be new.
+    ///
+    /// # Errors
+    /// [`SearchError`], if it was stopped.
+    pub fn gate(&mut self, table: &Table<'_>, best: &Candidate) -> Result<Candidate, SearchError> {
+        let mut run = self.resume(table)?;
+        run.search.adopt_whole(&mut run.trials, best)?;
+        run.guard_leader()?;
+
+        let leader = run.search.leader().clone();
+        (self.hazards, self.guard) = (run.trials.into_hazards(), run.guard);
+        self.gate_trials += table.trials_read();
+        Ok(leader)
+    }
+
+    /// A search that knows what the gate has found so far.
+    fn resume<'a>(&'a self, table: &'a Table<'a>) -> Result<Run<'a>, SearchError> {
+        let trials = Trials::new(&self.plan, table).with_hazards(self.hazards.clone());
+        let mut run = Run::begin(trials, 0, Surroundings::quiet(&|_| Ok(())))?;
+        run.guard = self.guard.clone();
+        Ok(run)
     }
 
     fn judge_answer(
@@ -67,6 +96,14 @@ impl Testbed {
         changes: &Candidate,
         trials_used: u64,
     ) -> Result<Answer, SearchError> {
+        // The user gets a file, so that has to be what is judged.
+        let space = &self.plan.space;
+        let file = with_overrides(self.plan.inputs().stack(), &space.difference(changes).text());
+        assert!(
+            file == Some(space.apply(changes)),
+            "the stack file has other values than the answer"
+        );
+
         let harm = self.find_harm(table, changes)?;
         let (mut judgement, gain) = self.on_fresh_seeds(table, changes)?;
         judgement.loss = 1.0 - if harm.is_some() { gain.min(0.0) } else { gain };

@@ -13,9 +13,10 @@ use crate::plan::conditions::Condition;
 use crate::plan::request::Request;
 use crate::plan::seeds::Sample;
 use crate::plan::{SearchError, SearchPlan};
-use crate::rating::rate;
 use crate::rating::scoring::Scoring;
-use crate::rating::trials::{BASELINE, Trials};
+use crate::rating::trials::{BASELINE, Hazards, Trials};
+use crate::rating::{rate, rate_one};
+use crate::stages::guard::Guard;
 
 /// The seed from which the fresh seeds of all problems, methods and repetitions come.
 pub(super) const JUDGE: Seed = Seed(20_270_101);
@@ -32,7 +33,9 @@ pub type Candidate = Changes;
 pub struct Measurement {
     /// 1 for the baseline, and 0 if nothing of the objective is left. On few seeds it can be negative.
     pub loss: f64,
-    /// By how much it breaks the limits; 0 if it keeps them.
+    /// The prices of its changes and of what it uses, in the unit of the loss.
+    pub price: f64,
+    /// By how much it breaks the limits, or fails in a hazard of the gate; 0 if it does neither.
     pub violation: f64,
 }
 
@@ -57,6 +60,10 @@ pub struct Testbed {
     pub(super) plan: SearchPlan,
     /// The trials that [`Testbed::measure`] has taken.
     used: BTreeSet<(Candidate, Condition, Seed)>,
+    /// What [`Testbed::gate`] has found, and the trials that this and the hazards have taken.
+    pub(super) hazards: Hazards,
+    pub(super) guard: Guard,
+    pub(super) gate_trials: u64,
 }
 
 impl Testbed {
@@ -72,7 +79,8 @@ impl Testbed {
             request.objectives = vec![Objective::error_rate().into()];
         }
         let plan = SearchPlan::new(&inputs, problem.name, &request)?;
-        Ok(Testbed { plan, used: BTreeSet::new() })
+        let guard = Guard::new(plan.method.tolerance);
+        Ok(Testbed { plan, used: BTreeSet::new(), hazards: Hazards::new(), guard, gate_trials: 0 })
     }
 
     /// What a candidate may change.
@@ -109,7 +117,8 @@ impl Testbed {
     }
 
     /// Runs a valid candidate and the baseline in some of the [`Testbed::cases`]. With
-    /// `other_conditions`, it also has to keep the limits without the scenario's faults.
+    /// `other_conditions`, it also has to keep the limits without the scenario's faults, and to pass the
+    /// hazards that the gate has found. The trials of the hazards come on top of the budget.
     ///
     /// # Errors
     /// [`Stopped`].
@@ -126,13 +135,21 @@ impl Testbed {
         let sample = Sample::new(&seeds, others);
         let mut trials = Trials::new(plan, table);
         let scoring = scoring_on(&mut trials, plan.seeds.of_members())?;
-        let rated = rate(&mut trials, &scoring, std::slice::from_ref(candidate), sample)?.remove(0);
+        rate_one(&mut trials, &scoring, candidate, sample)?;
+
+        let read_before = table.trials_read();
+        let mut trials = trials.with_hazards(self.hazards.clone());
+        let rated = rate_one(&mut trials, &scoring, candidate, sample)?;
+        self.hazards = trials.into_hazards();
+        self.gate_trials += table.trials_read() - read_before;
+
         for (condition, seeds) in sample.batches() {
             for seed in seeds.iter().filter(|_| plan.method.ranked_in.contains(&condition)) {
                 self.used.extend([candidate, BASELINE].map(|row| (row.clone(), condition, *seed)));
             }
         }
-        Ok(Measurement { loss: 1.0 - rated.gain, violation: rated.violation })
+        let price = if rated.gain.is_finite() { rated.gain - rated.score } else { 0.0 };
+        Ok(Measurement { loss: 1.0 - rated.gain, price, violation: rated.violation })
     }
 
     /// Runs a valid candidate on the fresh seeds. That takes none of its trials.

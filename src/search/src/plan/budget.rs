@@ -54,10 +54,10 @@ const LEEWAY: u64 = 2;
 /// A part of a search that has a share of the budget, in their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Share {
-    /// With the gate's early look at the leader.
+    /// With the gate's early look at the leader, and with polishing.
     Generations,
     Choice,
-    /// With the repairs and the choices that follow them.
+    /// With the repairs, and the polishing and the choices that follow them.
     Gate,
     Verdict,
     /// Second answers, evidence, curves and advice.
@@ -88,6 +88,13 @@ impl SearchPlan {
         self.shares.map(|shares| shares[..=last as usize].iter().sum())
     }
 
+    /// The trials for polishing the leader, beside those that the generations leave. A large system
+    /// has only the latter, since its time goes to the verdict.
+    pub(crate) fn polish_trials(&self) -> u64 {
+        let has_own = self.stages.contains(&Stage::Polish) && !self.sizes.are_scaled();
+        if has_own { 3 * self.search_trials / 2 } else { 0 }
+    }
+
     /// The plan with a share of the trials for each stage.
     pub(super) fn with_shares(self) -> SearchPlan {
         SearchPlan { shares: Some(Share::ALL.map(|share| self.allowed_in(share))), ..self }
@@ -99,10 +106,10 @@ impl SearchPlan {
             Share::Generations => {
                 let last_generation = LAST_GENERATION_MEMBERS * seeds.search_max as u64;
                 let early_gate = if self.method.gates_early { self.gate_round() } else { 0 };
-                self.search_trials + last_generation + LEEWAY * early_gate
+                self.search_trials + self.polish_trials() + last_generation + LEEWAY * early_gate
             }
             Share::Gate if self.sizes.are_scaled() => GATE_ROUNDS_SCALED * self.gate_round(),
-            Share::Gate => GATE_ROUNDS_MAX * self.gate_round(),
+            Share::Gate => GATE_ROUNDS_MAX * self.gate_round() + self.polish_trials(),
             Share::Verdict => {
                 // A condition whose result is open runs more seeds, and so do single cases of harm.
                 let longest = self.in_all_conditions(seeds.held_out_max, seeds.held_out_watched);
@@ -124,7 +131,7 @@ impl SearchPlan {
         match share {
             Share::Generations => {
                 let early_gate = if self.method.gates_early { screened + tested } else { 0 };
-                [self.search_trials + early_gate, 0, 0]
+                [self.search_trials + self.polish_trials() + early_gate, 0, 0]
             }
             Share::Choice => [0, self.choice_trials(), 0],
             // The baseline's side of the checks is known from then on.

@@ -40,6 +40,7 @@ pub(super) struct Shape {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
     Evolve,
+    Polish,
     Choose,
     Front,
     Guard,
@@ -54,7 +55,7 @@ impl Stage {
     /// The share of the budget that it uses.
     pub(crate) fn share(self) -> Share {
         match self {
-            Stage::Evolve => Share::Generations,
+            Stage::Evolve | Stage::Polish => Share::Generations,
             Stage::Choose | Stage::Front => Share::Choice,
             Stage::Guard => Share::Gate,
             Stage::Confirm => Share::Verdict,
@@ -72,7 +73,7 @@ pub enum Part {
     Starts,
     /// A new candidate first runs the cases in which it can differ most from its parent.
     Focus,
-    /// The leader gets the remedies of the other members.
+    /// The leader gets the remedies of the other members, and those that have helped in some case.
     Crossover,
 }
 
@@ -160,6 +161,8 @@ impl Shape {
     pub(super) fn stages(self, objectives: usize) -> Vec<Stage> {
         let stages = [
             (Stage::Evolve, true),
+            // A campaign states how long it searches, and may be there to compare algorithms.
+            (Stage::Polish, !self.is_campaign),
             (Stage::Choose, true),
             (Stage::Front, objectives > 1),
             (Stage::Guard, true),

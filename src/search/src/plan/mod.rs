@@ -46,7 +46,7 @@ use crate::stress::faults::{Budget, FaultSpace};
 pub(crate) const KNEE: &str = "knee";
 /// The version of the search method. A search does not resume a folder of another version, so that
 /// folder keeps its result.
-pub(crate) const METHOD: u32 = 10;
+pub(crate) const METHOD: u32 = 11;
 /// The default number of search trials for each gene, and the least and most in all.
 const TRIALS_PER_GENE: u64 = 8;
 const TRIALS_MIN: u64 = 800;

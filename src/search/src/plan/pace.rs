@@ -205,7 +205,7 @@ mod tests {
         let request = Request { full_size: true, trials: Some(10_000), ..Request::default() };
         let plan = SearchPlan::new(&fixture::inputs(1), "default", &request).unwrap();
         let long = Pace([1.0; 3]).estimate(&plan, 2, None);
-        assert!(long.is_long && long.text.contains("about 3 hours on 2 cores"), "{}", long.text);
+        assert!(long.is_long && long.text.contains("about 7 hours on 2 cores"), "{}", long.text);
         assert!(long.text.contains("leave out --full-size, set --minutes"), "{}", long.text);
         let limit = Some(Duration::from_secs(1_800));
         assert_eq!(

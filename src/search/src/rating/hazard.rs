@@ -15,7 +15,7 @@ const FIRST_CASES: usize = 2;
 const MARGIN: f64 = 0.9;
 
 /// A regression test for later candidates: the cases in which an earlier one has failed.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Hazard {
     /// It was worse there, or did harm.
     Setback(Box<WorstCases>),
@@ -38,7 +38,7 @@ impl Hazard {
 }
 
 /// The few cases in which a setback was greatest.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct WorstCases {
     cases: Cases,
     figure: Figure,

@@ -103,6 +103,9 @@ struct Pending<'a> {
     cost: f64,
 }
 
+/// The hazards that the gate has found, each with the excess of the candidates that have met it.
+pub(crate) type Hazards = Vec<(Hazard, BTreeMap<Changes, f64>)>;
+
 /// The trials of a search.
 pub(crate) struct Trials<'a> {
     pub(crate) plan: &'a SearchPlan,
@@ -114,8 +117,7 @@ pub(crate) struct Trials<'a> {
     /// The baseline's inputs in each variant, or why the scenario cannot have its faults.
     variants: BTreeMap<Variant, Result<Vec<Inputs>, String>>,
     known: BTreeMap<Key, BTreeMap<Seed, TrialResult>>,
-    /// Each with the excess of the candidates that have met it.
-    hazards: Vec<(Hazard, BTreeMap<Changes, f64>)>,
+    hazards: Hazards,
     criteria: Criteria,
     count: u64,
 }
@@ -133,6 +135,15 @@ impl<'a> Trials<'a> {
             criteria: plan.criteria.clone(),
             count: 0,
         }
+    }
+
+    /// The same with the hazards of an earlier part of the search.
+    pub(crate) fn with_hazards(self, hazards: Hazards) -> Self {
+        Trials { hazards, ..self }
+    }
+
+    pub(crate) fn into_hazards(self) -> Hazards {
+        self.hazards
     }
 
     /// Switches to the scenarios of a phase, and forgets the results of earlier phases.

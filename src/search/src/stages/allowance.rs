@@ -56,6 +56,17 @@ impl Run<'_> {
         }
     }
 
+    /// How far work in a share may go if it is to leave room for so many candidates at the gate.
+    pub(super) fn allowance_before_gate(&self, share: Share, rounds: u32) -> Allowance {
+        let Allowance { trials, until } = self.allowance(share);
+        let time = self.pace().time_of(self.plan.least_by_size(Share::Gate)).saturating_mul(rounds);
+        let needed = u64::from(rounds) * self.plan.gate_round();
+        Allowance {
+            trials: trials.map(|most| most.saturating_sub(needed)),
+            until: until.map(|until| until.checked_sub(time).unwrap_or(self.surroundings.began)),
+        }
+    }
+
     /// Whether the time of a share is over.
     pub(super) fn is_late_for(&self, share: Share) -> bool {
         self.allowance(share).until.is_some_and(|until| Instant::now() >= until)
@@ -63,12 +74,9 @@ impl Run<'_> {
 
     /// Whether a share has room for so many more candidates at the gate.
     pub(super) fn has_room_for_gate(&self, share: Share, rounds: u32) -> bool {
-        let Allowance { trials, until } = self.allowance(share);
-        let needed = self.trials.table.trials_read() + u64::from(rounds) * self.plan.gate_round();
-        let time = self.pace().time_of(self.plan.least_by_size(Share::Gate));
-        let left = |until: Instant| until.saturating_duration_since(Instant::now());
-        trials.is_none_or(|most| needed <= most)
-            && until.is_none_or(|until| time.saturating_mul(rounds) <= left(until))
+        let Allowance { trials, until } = self.allowance_before_gate(share, rounds);
+        trials.is_none_or(|most| self.trials.table.trials_read() <= most)
+            && until.is_none_or(|until| Instant::now() <= until)
     }
 
     /// The trials of this search so far. None counts twice.

@@ -3,6 +3,7 @@
 //! | stage | module | seeds | job |
 //! |---|---|---|---|
 //! | evolve | `generations`, `evolve` | search | breeds and races candidates; shows the leader to the gate early |
+//! | polish | `polishing`, `evolve` | search | takes single steps from the leader until none gains |
 //! | choose | `choice`, `survivors` | validation | finds the winner and its fewest changes |
 //! | front | `front` | validation | the Pareto front |
 //! | guard | `guard`, `attack` | its own | the gate: looks for harm, and has what causes it repaired |
@@ -27,6 +28,7 @@ pub(crate) mod explain;
 pub(crate) mod front;
 pub(crate) mod generations;
 pub(crate) mod guard;
+mod polishing;
 pub(crate) mod second_replicas;
 mod survivors;
 mod unfinished;
@@ -39,6 +41,7 @@ use self::answer::{Effort, SearchResult};
 use self::evolve::course::Course;
 use self::evolve::{Search, SearchEnd};
 use self::guard::Guard;
+use self::polishing::Polishing;
 use self::second_replicas::SecondReplicas;
 use self::verdict::Confirmation;
 use crate::genes::space::Changes;
@@ -64,6 +67,8 @@ pub enum Phase {
         /// The changes of that candidate.
         changes: Vec<String>,
     },
+    /// It tries single changes of the best candidate.
+    Polishing,
     /// It looks for faults under which the best candidate is worse than the baseline.
     Stressing,
     /// It reviews the best candidate under single faults.
@@ -147,6 +152,7 @@ pub(crate) struct Run<'a> {
     share: Share,
     /// The trials that the table had read before this search.
     read_before: u64,
+    polishing: Polishing,
     /// What the budget has left no room for, in sentences.
     shortfalls: Vec<String>,
 }
@@ -181,6 +187,7 @@ impl<'a> Run<'a> {
             surroundings,
             share: Share::Generations,
             read_before,
+            polishing: Polishing::default(),
             shortfalls: Vec::new(),
         })
     }
@@ -197,6 +204,7 @@ impl<'a> Run<'a> {
             self.share = stage.share();
             match stage {
                 Stage::Evolve => self.evolve()?,
+                Stage::Polish => self.polish()?,
                 Stage::Choose => self.choose()?,
                 Stage::Front => self.find_front()?,
                 Stage::Guard => self.guard()?,

@@ -4,8 +4,9 @@ use hms_machine::sort::SharedSort;
 use hms_stack::Value;
 use hms_study::outcomes::Stopped;
 
-use super::choice::{cases_by, choose_among};
+use super::choice::{self, cases_by, choose_among};
 use super::evolve::Search;
+use super::evolve::race::Track;
 use crate::genes::dial::Dial;
 use crate::genes::space::{Changes, Space};
 use crate::plan::budget::FINALISTS;
@@ -19,9 +20,13 @@ use crate::rating::{Rated, rate, rate_one};
 const WORST_CASES: usize = 7;
 
 /// Chooses between the leader and its rivals at the larger size, which the later stages keep.
-pub(super) fn choose(trials: &mut Trials<'_>, search: &Search<'_>) -> Result<Vec<Rated>, Stopped> {
+pub(super) fn choose(
+    trials: &mut Trials<'_>,
+    search: &mut Search<'_>,
+) -> Result<Vec<Rated>, Stopped> {
     let plan = trials.plan;
     let seeds = &plan.seeds.validation[..];
+    let finalists = trials.at(plan.sizes.search, |trials| choice::entrants(trials, search));
     trials.resize(plan.sizes.survivors);
 
     // Gains are shares of the baseline's loss, which differs at this size.
@@ -37,7 +42,7 @@ pub(super) fn choose(trials: &mut Trials<'_>, search: &Search<'_>) -> Result<Vec
     let to_beat = rate_one(trials, scoring, leader, worst)?.score;
 
     // The constraints are on means over all cases, so the worst cases cannot judge them.
-    let rivals = [search.finalists(), with_other_counts(&plan.space, leader)].concat();
+    let rivals = [finalists, with_other_counts(&plan.space, leader)].concat();
     let mut ahead = rate(trials, scoring, &rivals, worst)?;
     ahead.retain(|rival| rival.score > to_beat);
     ahead.shared_sort_by(|first, second| second.score.total_cmp(&first.score));
@@ -45,7 +50,7 @@ pub(super) fn choose(trials: &mut Trials<'_>, search: &Search<'_>) -> Result<Vec
     let mut entrants = vec![leader.clone()];
     entrants.extend(ahead.into_iter().take(FINALISTS - 1).map(|rival| rival.changes));
     entrants.retain(|entrant| !entrant.is_empty());
-    choose_among(trials, scoring, &entrants, seeds)
+    choose_among(trials, search, &Track { seeds, scoring: scoring.clone() }, &entrants)
 }
 
 /// The leader with each count or limit one value lower and higher, since these scale badly.

@@ -102,7 +102,7 @@ impl Search<'_> {
             candidates: self.history.len(),
             best,
             intervals,
-            baseline: self.scoring.unit.all_losses(),
+            baseline: trials.mean(BASELINE, batch).unwrap_or_default().all_losses(),
             preset: self.preset.clone(),
             leader: self.trade_offs[0].leader.clone(),
             members: self.members(trials),

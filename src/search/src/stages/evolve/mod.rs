@@ -1,9 +1,10 @@
 //! The generations of a search: an algorithm of `hms_evolve` proposes lists of changes, which `race`.
 //!
 //! The default is the genetic algorithm [`OptimalMixing`]. `remedies` tells it which mutations there
-//! are, and `blame` which of them might cure the leader's failures. A child that gains but is not
-//! feasible goes to `repair`. All members of the population have run the same cases, and a
-//! generation without a new leader adds some.
+//! are, `blame` which of them might cure the leader's failures, and `donors` what it can cross the
+//! leader with. A child that gains but is not feasible goes to `repair`. All members of the
+//! population have run the same cases, and a generation without a new leader adds some. In the end,
+//! `polish` tries the single `steps` from the leader.
 //!
 //! The constants of these modules are chosen by hand, unless one says otherwise. Run `hms bench
 //! search` before and after you change one; `docs/search-benchmark.md` has the figures to beat.
@@ -12,18 +13,22 @@ pub(crate) mod algorithm;
 pub(crate) mod blame;
 pub(crate) mod course;
 mod dense;
+mod donors;
 mod fate;
 mod offspring;
+pub(crate) mod polish;
 mod presets;
-mod race;
+pub(crate) mod race;
 mod remedies;
 pub(crate) mod repair;
+mod steps;
 mod trade_offs;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use course::{Course, Step};
 use dense::Dense;
+use donors::Donors;
 use hms_evolve::Rng;
 use hms_evolve::algorithms::mixing::{OptimalMixing, POPULATION};
 use hms_machine::Seed;
@@ -105,8 +110,7 @@ pub(crate) struct Search<'a> {
     past_violations: BTreeSet<(usize, Hurdle)>,
     /// For each candidate that has exceeded a limit, where it did.
     exceeded: BTreeMap<Changes, Condition>,
-    /// The best child that only exceeds a limit under the scenario's faults.
-    costly: Option<Rated>,
+    donors: Donors,
     /// The trials between generations, such as the gate's. They come on top of the budget.
     gate_trials: u64,
     /// The candidates whose results the algorithm waits for, with their ids there.
@@ -183,7 +187,7 @@ impl<'a> Search<'a> {
             saved: 0,
             preset: None,
             earlier: Course::default(),
-            kinds: seeds.iter().map(kind_of).collect(),
+            kinds: seeds.iter().chain(&plan.seeds.validation).map(kind_of).collect(),
             strategy,
             remedies,
             rng: Rng::new(plan.seed.derive("evolve/race", trials.phase as u64), 0),
@@ -191,7 +195,7 @@ impl<'a> Search<'a> {
             effects: BTreeMap::new(),
             past_violations: BTreeSet::new(),
             exceeded: BTreeMap::new(),
-            costly: None,
+            donors: Donors::default(),
             gate_trials: 0,
             pending: Vec::new(),
             trade_offs: trade_offs::all(objectives),
@@ -280,7 +284,7 @@ impl<'a> Search<'a> {
         &self.seeds[..self.active]
     }
 
-    /// The seeds on which the winner is chosen and pruned. A remedy for a rare fault is not needless
+    /// The seeds on which the winner is chosen and simplified. A remedy for a rare fault is not needless
     /// because the validation seeds lack that fault, so the search seeds count too. With episodes,
     /// the search seeds are enough by themselves.
     pub(crate) fn choice_seeds(&self) -> Vec<Seed> {
@@ -299,15 +303,17 @@ impl<'a> Search<'a> {
         &self.population[0].changes
     }
 
-    /// The best members that are worth their price. Without any, it is the best child that exceeds a
-    /// limit: the verdict warns of that, and users may prefer it to no gain at all.
+    /// The best members that are worth their price.
     pub(crate) fn finalists(&self) -> Vec<Changes> {
-        let mut best: Vec<&Rated> =
-            self.population.iter().filter(|member| member.score > 0.0).collect();
-        if best.is_empty() {
-            best.extend(&self.costly);
-        }
-        best.into_iter().take(FINALISTS).map(|member| member.changes.clone()).collect()
+        let best = self.population.iter().filter(|member| member.score > 0.0);
+        best.take(FINALISTS).map(|member| member.changes.clone()).collect()
+    }
+
+    /// The children that have won their race, but exceed a limit under the scenario's faults only.
+    pub(crate) fn beyond_limits(&self) -> impl Iterator<Item = &Changes> {
+        let exceeded = self.exceeded.iter();
+        exceeded
+            .filter_map(|(child, condition)| (*condition == Condition::Scenario).then_some(child))
     }
 
     fn member(&self, changes: &Changes) -> Option<&Rated> {
@@ -332,6 +338,11 @@ impl<'a> Search<'a> {
     /// Whether the last generation has kept a leader that is not the baseline.
     pub(crate) fn has_stalled(&self) -> bool {
         self.stalled > 0 && !self.leader().is_empty()
+    }
+
+    /// Whether the genetic algorithm has made any of its candidates.
+    pub(crate) fn has_bred(&self) -> bool {
+        matches!(self.strategy, Strategy::Genetic(_)) && self.strategy.generation() > 0
     }
 
     pub(crate) fn has_generations_left(&self) -> bool {
@@ -438,16 +449,20 @@ impl<'a> Search<'a> {
             self.last_progress = self.trials_used(trials);
         } else {
             // A leader that nothing beats may be overfitted to the seeds so far.
-            self.add_seeds(trials)?;
+            self.use_seeds(trials, self.active + SEEDS_ADDED * self.plan.seeds.scale)?;
         }
 
         self.record_step(trials);
         Ok(())
     }
 
-    /// Records a generation that was stopped, unless it had not begun.
+    /// Records a generation that was stopped, unless nothing has happened in it.
     pub(crate) fn close_generation(&mut self, trials: &Trials<'_>) {
-        if self.steps.last().is_none_or(|last| last.candidates < self.history.len()) {
+        if self.steps.last().is_none_or(|last| {
+            last.candidates < self.history.len()
+                || last.trials < self.trials_used(trials)
+                || last.leader != self.trade_offs[0].leader
+        }) {
             self.record_step(trials);
         }
     }
@@ -477,15 +492,14 @@ impl<'a> Search<'a> {
         (seeds_skipped * self.plan.scenarios().len()) as u64
     }
 
-    /// Adds search seeds and rates the population anew, unless a trial of the baseline fails on one
-    /// of them.
-    fn add_seeds(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
-        let most = self.plan.seeds.search_max;
-        if self.active == most {
+    /// Adds search seeds up to a `count` and rates the population anew, unless a trial of the baseline
+    /// fails on one of them.
+    fn use_seeds(&mut self, trials: &mut Trials<'_>, count: usize) -> Result<(), Stopped> {
+        let seeds = &self.seeds[..count.min(self.plan.seeds.search_max)];
+        if seeds.len() <= self.active {
             return Ok(());
         }
 
-        let seeds = &self.seeds[..most.min(self.active + SEEDS_ADDED * self.plan.seeds.scale)];
         let batch = (Condition::Scenario, seeds);
         trials.run(&[], &[batch])?;
         if trials.mean(BASELINE, batch).is_err() {

@@ -39,10 +39,12 @@ impl<'a> Strategy<'a> {
 }
 
 impl Search<'_> {
-    /// Gives the genetic algorithm the population as it is rated now. The losses of the other
-    /// algorithms are shares of the baseline's, and stay comparable.
+    /// Gives the genetic algorithm the population as it is rated now, and the gifts for its leader.
+    /// The losses of the other algorithms are shares of the baseline's, and stay comparable.
     pub(super) fn share_population(&mut self) {
         let Some(genetic) = self.strategy.genetic() else { return };
+
+        genetic.replace_gifts(self.donors.for_leader(&self.remedies, &self.population[0].changes));
 
         // The algorithm minimizes, so a member's loss is its negated score.
         genetic.replace_population(self.population.iter().map(|member| {

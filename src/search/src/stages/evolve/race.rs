@@ -25,28 +25,49 @@ use crate::goals::figures::standard_error;
 use crate::plan::conditions::Condition;
 use crate::plan::method::Part;
 use crate::plan::seeds::Sample;
-use crate::rating::scoring::REMEDY_PRICE;
+use crate::rating::scoring::{REMEDY_PRICE, Scoring};
 use crate::rating::trials::{BASELINE, Trials};
-use crate::rating::{Obstacle, Rated, rank, rate_one};
+use crate::rating::{Rated, rank, rate_one};
 
 /// The factor by which the cases grow from the first round to the second.
-const CASES_GROWTH: usize = 3;
+pub(super) const CASES_GROWTH: usize = 3;
 /// One child in 2 of a generation may enter the second round, and one in 5 may run all cases.
 const ONE_IN: [usize; 2] = [2, 5];
 /// The fewest places in a round.
 const PLACES_MIN: usize = 3;
 /// The standard errors by which a child may be behind after the first and the second round. A remedy
 /// that helps much in some cases and hurts in others then gets more of them.
-const OPTIMISM: [f64; 2] = [1.0, 0.5];
+pub(super) const OPTIMISM: [f64; 2] = [1.0, 0.5];
 /// The least lead that a child needs unless it is smaller than its parent, as a share of the
 /// baseline's loss. Smaller leads are mostly chance.
-const LEAD_MIN: f64 = 0.003;
+pub(super) const LEAD_MIN: f64 = 0.003;
 /// The weight of a case in which a remedy has had no effect so far, relative to an untried case.
 const IDLE_CASE_WEIGHT: f64 = 0.3;
 
+/// The cases of a race, and how its results are scored.
+pub(crate) struct Track<'t> {
+    pub(crate) seeds: &'t [Seed],
+    pub(crate) scoring: Scoring,
+}
+
+impl Track<'_> {
+    /// The paired differences: a child's gain over its rival on each seed. Empty if a trial has
+    /// failed.
+    pub(super) fn gains(
+        &self,
+        trials: &Trials<'_>,
+        [child, rival]: [&Changes; 2],
+        seeds: &[Seed],
+    ) -> Vec<f64> {
+        let figures = |changes| trials.figures(changes, (Condition::Scenario, seeds));
+        let [Ok(before), Ok(after)] = [rival, child].map(figures) else { return Vec::new() };
+        before.iter().zip(&after).map(|(before, after)| self.scoring.gain(before, after)).collect()
+    }
+}
+
 /// A child in a race.
-struct Entrant {
-    child: Changes,
+pub(super) struct Entrant {
+    pub(super) child: Changes,
     /// The member that the child has to beat.
     rival: Changes,
     /// The remedies in which the two differ.
@@ -56,39 +77,84 @@ struct Entrant {
     /// For each case, how much the two are expected to differ there.
     expected: BTreeMap<Seed, f64>,
     /// How many cases the child has run in earlier races. They come first in `cases`.
-    known: usize,
+    pub(super) known: usize,
+    /// What it has to gain: the price of its added size, or more.
+    pub(super) price: f64,
     /// An optimistic estimate of how much higher than its rival the child scores over all cases.
     lead: f64,
+}
+
+impl Entrant {
+    /// Its lead over its rival, estimated from its first cases: an upper confidence bound of
+    /// `optimism` standard errors, less its price. Negative infinity if a trial has failed.
+    fn lead_after(
+        &self,
+        trials: &Trials<'_>,
+        track: &Track<'_>,
+        cases: usize,
+        optimism: f64,
+    ) -> f64 {
+        let seeds = &self.cases[..cases];
+        let mean = |changes| trials.mean(changes, (Condition::Scenario, seeds));
+        let [Ok(baseline), Ok(rival), Ok(child)] = [BASELINE, &self.rival, &self.child].map(mean)
+        else {
+            return f64::NEG_INFINITY;
+        };
+
+        // The size is priced last, so that the weight below does not scale its price.
+        let score = |figures| track.scoring.score(&baseline, figures, 0.0);
+        let gains = track.gains(trials, [&self.child, &self.rival], seeds);
+        let upper_bound = score(&child) - score(&rival) + optimism * standard_error(&gains);
+
+        // The first cases were picked because the two differ most in them, so they overstate the
+        // mean difference over all cases. The weight corrects this selection bias.
+        let expected_here =
+            seeds.iter().map(|seed| self.expected[seed]).sum::<f64>() / seeds.len() as f64;
+        let expected_overall = self.expected.values().sum::<f64>() / track.seeds.len() as f64;
+        let weight =
+            if expected_here > expected_overall { expected_overall / expected_here } else { 1.0 };
+        weight * upper_bound - self.price
+    }
 }
 
 /// How the leader, or another member, fails in a case.
 struct Failure {
     seed: Seed,
     loss: f64,
+    /// The loss that it has removed there.
+    gain: f64,
     blame: Blame,
 }
 
-impl Search<'_> {
+impl<'a> Search<'a> {
+    /// The track of the population.
+    pub(super) fn track(&self) -> Track<'a> {
+        Track { seeds: self.active_seeds(), scoring: self.scoring.clone() }
+    }
+
     /// Races some children, and updates the population. Returns the best child that would lead if
-    /// it were feasible.
+    /// it were feasible. Repairs differ least from their `origin`, so the first rounds compare them
+    /// with that.
     pub(super) fn race(
         &mut self,
         trials: &mut Trials<'_>,
         children: &[Changes],
+        origin: Option<&Rated>,
     ) -> Result<Option<Rated>, Stopped> {
-        let survivors = self.run_early_rounds(trials, children)?;
+        let track = &self.track();
+        let survivors = self.run_early_rounds(trials, track, children, origin)?;
         let all_cases = Sample::new(self.active_seeds(), &[]);
         let mut blocked: Option<Rated> = None;
 
         for rated in rank(trials, &self.scoring, &survivors, all_cases)? {
             let rival = self.rival_of(&rated.changes).clone();
             let to_beat = rate_one(trials, &self.scoring, &rival, all_cases)?.score;
-            self.note_effects(trials, &rated.changes, &rival);
+            self.note_effects(trials, track, [&rated.changes, &rival]);
 
             // A lead within the noise would make the advice depend on the seed. A child with fewer
             // remedies needs no such margin, since the burden of proof is on the remedy.
             let is_simpler = self.space.remedies(&rated.changes) < self.space.remedies(&rival);
-            let differences = self.paired_gains(trials, &rated.changes, &rival, all_cases.scenario);
+            let differences = track.gains(trials, [&rated.changes, &rival], track.seeds);
             let margin = if is_simpler { 0.0 } else { noise(&differences) };
             if rated.score <= to_beat + margin {
                 continue;
@@ -98,7 +164,6 @@ impl Search<'_> {
             // them.
             let rated = rate_one(trials, &self.scoring, &rated.changes, self.full_sample())?;
             self.note_obstacle(&rated);
-            self.note_if_costly(trials, &rated);
             if rated.is_feasible() {
                 self.select_population(vec![rated]);
             } else if blocked.as_ref().is_none_or(|other| rated.score > other.score) {
@@ -109,29 +174,21 @@ impl Search<'_> {
         Ok(blocked.filter(|blocked| blocked.score > self.population[0].score))
     }
 
-    /// Keeps the best child that only exceeds a limit under the scenario's faults. A collapse is more
-    /// than a cost, and a campaign has stated its limits itself.
-    fn note_if_costly(&mut self, trials: &Trials<'_>, child: &Rated) {
-        let is_costly = matches!(child.obstacle, Some(Obstacle::Limit(Condition::Scenario)))
-            && child.violation.is_finite()
-            && self.plan.campaign().is_none()
-            && trials.collapses(&child.changes).is_empty();
-        if is_costly && child.score > self.costly.as_ref().map_or(0.0, |best| best.score) {
-            self.costly = Some(child.clone());
-        }
+    /// Whether an objective is no mean. Few seeds say nothing about a tail, so no child stops early.
+    pub(super) fn has_tail(&self) -> bool {
+        self.scoring.criteria.objectives.iter().any(|objective| !objective.0.is_mean())
     }
 
     /// Applies the stopping rule, and returns the children that go on to run all cases.
     fn run_early_rounds(
         &mut self,
         trials: &mut Trials<'_>,
+        track: &Track<'_>,
         children: &[Changes],
+        origin: Option<&Rated>,
     ) -> Result<Vec<Changes>, Stopped> {
-        // Few seeds say nothing about a tail, so with an objective that is no mean all go on.
-        let objectives = &self.scoring.criteria.objectives;
-        let has_tail = objectives.iter().any(|objective| !objective.0.is_mean());
         match self.plan.settings.stopping_rule {
-            _ if has_tail => return Ok(children.to_vec()),
+            _ if self.has_tail() => return Ok(children.to_vec()),
             StoppingRule::Never => return Ok(children.to_vec()),
             StoppingRule::Test(error) => return self.race_by_t_test(trials, children, error),
             StoppingRule::Halving => {}
@@ -139,8 +196,16 @@ impl Search<'_> {
 
         let first_cases = self.plan.settings.first_seeds() as usize;
         let places = ONE_IN.map(|one_in| (self.plan.settings.population / one_in).max(PLACES_MIN));
-        let mut entrants = self.enter(trials, children);
-        self.run_round(trials, &mut entrants, first_cases, OPTIMISM[0])?;
+        let rival = |child| origin.map_or_else(|| self.rival_of(child), |origin| &origin.changes);
+        let pairs = children.iter().map(|child| [child.clone(), rival(child).clone()]).collect();
+        let mut entrants = self.enter(trials, track, pairs);
+
+        // A repair may lose as much as its origin is ahead of the leader.
+        let allowance = origin.map_or(0.0, |origin| origin.score - self.population[0].score);
+        entrants.iter_mut().for_each(|entrant| entrant.price -= allowance);
+
+        let first_round = |known| known + first_cases;
+        self.run_round(trials, track, &mut entrants, first_round, OPTIMISM[0])?;
 
         // The cases that have stopped one form of a remedy are likely to stop the next. Such a
         // child should not take a place in the second round.
@@ -150,7 +215,8 @@ impl Search<'_> {
                 second_round.push(entrant);
             }
         }
-        self.run_round(trials, &mut second_round, CASES_GROWTH * first_cases, OPTIMISM[1])?;
+        let cases = |known| known + CASES_GROWTH * first_cases;
+        self.run_round(trials, track, &mut second_round, cases, OPTIMISM[1])?;
 
         // Two forms of one remedy cannot be combined, so only the better one goes on.
         let mut seen = BTreeSet::new();
@@ -159,51 +225,58 @@ impl Search<'_> {
         Ok(second_round.into_iter().take(places[1]).map(|entrant| entrant.child).collect())
     }
 
-    /// Gives each child its rival, and the order of its cases.
-    fn enter(&mut self, trials: &Trials<'_>, children: &[Changes]) -> Vec<Entrant> {
+    /// Gives each child the order of its cases. Its rival has a result in all of them.
+    pub(super) fn enter(
+        &mut self,
+        trials: &Trials<'_>,
+        track: &Track<'_>,
+        pairs: Vec<[Changes; 2]>,
+    ) -> Vec<Entrant> {
         // All children get the same jitter, so that similar ones run the same cases.
-        let jitter: Vec<f64> =
-            self.active_seeds().iter().map(|_| 0.5 + self.rng.uniform()).collect();
+        let jitter: Vec<f64> = track.seeds.iter().map(|_| 0.5 + self.rng.uniform()).collect();
 
-        let mut failures: BTreeMap<&Changes, Vec<Failure>> = BTreeMap::new();
+        let mut failures: BTreeMap<Changes, Vec<Failure>> = BTreeMap::new();
         let mut entrants = Vec::new();
-        for child in children {
-            let rival = self.rival_of(child);
-            let failures = failures.entry(rival).or_insert_with(|| self.failures(trials, rival));
-            let remedies = self.remedies.differing(child, rival);
-            let expected = self.expected_differences(child, rival, &remedies, failures);
+        for [child, rival] in pairs {
+            let failures = failures
+                .entry(rival.clone())
+                .or_insert_with(|| self.failures(trials, track, &rival));
+            let remedies = self.remedies.differing(&child, &rival);
+            let expected = self.expected_differences(&child, &rival, &remedies, failures);
 
-            // A child that was stopped in an earlier race keeps its results, and adds new cases.
-            let mut cases = trials.seeds_run(child, self.active_seeds());
+            // A child that was stopped in an earlier race keeps its results.
+            let mut cases = trials.seeds_run(&child, track.seeds);
             let known = cases.len();
-            let mut others = self.order_cases(&expected, &jitter);
+            let mut others = self.order_cases(track, &expected, &jitter);
             others.retain(|seed| !cases.contains(seed));
             cases.extend(others);
 
-            let child = child.clone();
-            let rival = rival.clone();
-            entrants.push(Entrant { child, rival, remedies, cases, expected, known, lead: 0.0 });
+            let growth = REMEDY_PRICE * (self.space.size(&child) - self.space.size(&rival));
+            let price = if growth < 0.0 { growth } else { LEAD_MIN.max(growth) };
+            let lead = 0.0;
+            entrants.push(Entrant { child, rival, remedies, cases, expected, known, price, lead });
         }
         entrants
     }
 
-    /// A member's loss and its causes, in each case that the population runs.
-    fn failures(&self, trials: &Trials<'_>, member: &Changes) -> Vec<Failure> {
-        let seeds = self.active_seeds();
-        let figures = trials.figures(member, (Condition::Scenario, seeds));
-        let figures = figures.expect("a member is feasible");
+    /// A rival's loss and its causes, in each case of a track.
+    fn failures(&self, trials: &Trials<'_>, track: &Track<'_>, rival: &Changes) -> Vec<Failure> {
+        let figures = trials.figures(rival, (Condition::Scenario, track.seeds));
+        let figures = figures.expect("no trial of a rival has failed");
+        let gains = track.gains(trials, [rival, BASELINE], track.seeds);
 
         let mut failures = Vec::new();
-        for (&seed, figures) in seeds.iter().zip(&figures) {
-            let reading = trials.reading(member, seed);
-            let blame = Blame::new(&self.space.scenario, reading.as_slice(), &self.scoring);
-            failures.push(Failure { seed, loss: self.scoring.loss(figures), blame });
+        for ((&seed, figures), gain) in track.seeds.iter().zip(&figures).zip(gains) {
+            let reading = trials.reading(rival, seed);
+            let blame = Blame::new(&self.space.scenario, reading.as_slice(), &track.scoring);
+            failures.push(Failure { seed, loss: track.scoring.loss(figures), gain, blame });
         }
         failures
     }
 
     /// For each case, how much a child may differ from its rival, on no particular scale. That is
-    /// most where its remedies have acted before, or can cure the rival's failures.
+    /// most where its remedies have acted before, or can cure the rival's failures. A part of the
+    /// rival differs where that has gained.
     fn expected_differences(
         &self,
         child: &Changes,
@@ -220,8 +293,10 @@ impl Search<'_> {
         let highest = failures.iter().map(relevance).fold(f64::EPSILON, f64::max);
 
         // The square roots damp the worst cases, which are often beyond any cure.
+        let is_part = child.iter().all(|(gene, value)| rival.get(gene) == Some(value));
         let weight = |failure: &Failure| {
-            let curable = (failure.loss * relevance(failure) / highest).sqrt();
+            let at_stake = if is_part { failure.gain.max(0.0) } else { 0.0 };
+            let curable = (failure.loss * relevance(failure) / highest + at_stake).sqrt();
             let effects = remedies.iter().map(|remedy| self.effects.get(&(*remedy, failure.seed)));
             match effects.flatten().copied().reduce(f64::max) {
                 Some(effect) => IDLE_CASE_WEIGHT * curable + effect.sqrt(),
@@ -236,8 +311,13 @@ impl Search<'_> {
     }
 
     /// The cases, those first in which a child is `expected` to differ most.
-    fn order_cases(&self, expected: &BTreeMap<Seed, f64>, jitter: &[f64]) -> Vec<Seed> {
-        let cases = self.active_seeds().iter().zip(jitter);
+    fn order_cases(
+        &self,
+        track: &Track<'_>,
+        expected: &BTreeMap<Seed, f64>,
+        jitter: &[f64],
+    ) -> Vec<Seed> {
+        let cases = track.seeds.iter().zip(jitter);
         let mut ranked: Vec<(f64, Seed)> =
             cases.map(|(seed, jitter)| (jitter * expected[seed], *seed)).collect();
         ranked.shared_sort_by(|(first, _), (second, _)| second.total_cmp(first));
@@ -253,80 +333,41 @@ impl Search<'_> {
         ranked.into_iter().map(|(_, seed)| seed).collect()
     }
 
-    /// Runs each entrant in its first `count` new cases of this race, and keeps those that are
-    /// ahead, the best first.
-    fn run_round(
+    /// Runs each entrant in its first cases, whose `count` may depend on those that it has run before.
+    /// Keeps those that are not behind, the best first.
+    pub(super) fn run_round(
         &mut self,
         trials: &mut Trials<'_>,
+        track: &Track<'_>,
         entrants: &mut Vec<Entrant>,
-        count: usize,
+        count: impl Fn(usize) -> usize,
         optimism: f64,
     ) -> Result<(), Stopped> {
-        let active = self.active;
-        let case_count = |entrant: &Entrant| active.min(entrant.known + count);
+        let case_count = |entrant: &Entrant| count(entrant.known).min(track.seeds.len());
         trials.run_each(entrants.iter().map(|entrant| {
             (&entrant.child, Condition::Scenario.into(), &entrant.cases[..case_count(entrant)])
         }))?;
 
         for entrant in entrants.iter_mut() {
-            entrant.lead =
-                self.lead(trials, entrant, &entrant.cases[..case_count(entrant)], optimism);
-            self.note_effects(trials, &entrant.child, &entrant.rival);
+            entrant.lead = entrant.lead_after(trials, track, case_count(entrant), optimism);
+            self.note_effects(trials, track, [&entrant.child, &entrant.rival]);
         }
 
-        entrants.retain(|entrant| entrant.lead > 0.0);
+        entrants.retain(|entrant| entrant.lead >= 0.0);
         entrants.shared_sort_by(|first, second| second.lead.total_cmp(&first.lead));
         Ok(())
     }
 
-    /// An entrant's lead over its rival, estimated from some seeds: an upper confidence bound of
-    /// `optimism` standard errors, less the price of its added size. Negative infinity if a trial
-    /// has failed.
-    fn lead(&self, trials: &Trials<'_>, entrant: &Entrant, seeds: &[Seed], optimism: f64) -> f64 {
-        let mean = |changes| trials.mean(changes, (Condition::Scenario, seeds));
-        let [Ok(baseline), Ok(rival), Ok(child)] =
-            [BASELINE, &entrant.rival, &entrant.child].map(mean)
-        else {
-            return f64::NEG_INFINITY;
-        };
-
-        // The size is priced last, so that the weight below does not scale its price.
-        let score = |figures| self.scoring.score(&baseline, figures, 0.0);
-        let gains = self.paired_gains(trials, &entrant.child, &entrant.rival, seeds);
-        let upper_bound = score(&child) - score(&rival) + optimism * standard_error(&gains);
-
-        // The first cases were picked because the two differ most in them, so they overstate the
-        // mean difference over all cases. The weight corrects this selection bias.
-        let expected_here =
-            seeds.iter().map(|seed| entrant.expected[seed]).sum::<f64>() / seeds.len() as f64;
-        let expected_overall = entrant.expected.values().sum::<f64>() / self.active as f64;
-        let weight =
-            if expected_here > expected_overall { expected_overall / expected_here } else { 1.0 };
-
-        let growth = self.space.size(&entrant.child) - self.space.size(&entrant.rival);
-        let price =
-            if growth < 0.0 { REMEDY_PRICE * growth } else { LEAD_MIN.max(REMEDY_PRICE * growth) };
-        weight * upper_bound - price
-    }
-
-    /// The paired differences: a child's gain over its rival on each seed. Empty if a trial has
-    /// failed.
-    fn paired_gains(
-        &self,
-        trials: &Trials<'_>,
-        child: &Changes,
-        rival: &Changes,
-        seeds: &[Seed],
-    ) -> Vec<f64> {
-        let figures = |changes| trials.figures(changes, (Condition::Scenario, seeds));
-        let [Ok(before), Ok(after)] = [rival, child].map(figures) else { return Vec::new() };
-        before.iter().zip(&after).map(|(before, after)| self.scoring.gain(before, after)).collect()
-    }
-
-    /// Remembers in which cases the remedies of a child have made a difference.
-    fn note_effects(&mut self, trials: &Trials<'_>, child: &Changes, rival: &Changes) {
-        let seeds = trials.seeds_run(child, self.active_seeds());
-        let gains = self.paired_gains(trials, child, rival, &seeds);
+    /// Remembers in which cases the remedies of a child have made a difference, and whether they
+    /// have helped in any.
+    fn note_effects(&mut self, trials: &Trials<'_>, track: &Track<'_>, pair: [&Changes; 2]) {
+        let [child, rival] = pair;
+        let seeds = trials.seeds_run(child, track.seeds);
+        let gains = track.gains(trials, pair, &seeds);
+        if self.plan.method.has(Part::Crossover) {
+            let help: f64 = gains.iter().map(|gain| gain.max(0.0)).sum();
+            self.donors.note(&self.remedies, pair, help / track.seeds.len() as f64);
+        }
         let remedies = self.remedies.differing(child, rival);
 
         // A trial cannot tell which remedy made the difference, so each gets an equal share.
@@ -348,8 +389,14 @@ impl Search<'_> {
         }
     }
 
+    /// The remedies that have changed any run.
+    pub(super) fn acting_remedies(&self) -> BTreeSet<usize> {
+        let acting = self.effects.iter().filter(|(_, effect)| **effect > 0.0);
+        acting.map(|((remedy, _), _)| *remedy).collect()
+    }
+
     /// Whether a child passes the hurdles at which its remedies have failed before.
-    fn avoids_past_violations(
+    pub(super) fn avoids_past_violations(
         &self,
         trials: &mut Trials<'_>,
         entrant: &Entrant,
@@ -403,7 +450,7 @@ impl Search<'_> {
 
 /// The standard error that a mean of gains would have if they were all chance, judged by the losses
 /// among them. So a remedy that cures one rare fault and hurts nowhere has none.
-fn noise(gains: &[f64]) -> f64 {
+pub(super) fn noise(gains: &[f64]) -> f64 {
     let squares: f64 = gains.iter().filter(|gain| **gain < 0.0).map(|loss| loss * loss).sum();
     (2.0 * squares).sqrt() / gains.len().max(1) as f64
 }

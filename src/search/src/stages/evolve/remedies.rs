@@ -15,25 +15,24 @@ use super::blame::Blame;
 use crate::genes::dial::Dial;
 use crate::genes::rules::tail_of_responses;
 use crate::genes::space::{Changes, Gene, Space};
+use crate::rating::trials::BASELINE;
 use crate::stress::counter_cases::includes;
 
 /// The services at which a setting is tried alone, and from which it is taken away.
-const SERVICES_TRIED: usize = 3;
+pub(super) const SERVICES_TRIED: usize = 3;
 /// The timeouts that are tried for each callee, as multiples of its p99 without faults.
 const TIMES_P99: [f64; 3] = [3.0, 8.0, 1.5];
 /// The steps by which the first two settings of a remedy move together.
 const JOINT_STEPS: [[isize; 2]; 5] = [[-1, 1], [-2, 2], [-1, -1], [-2, -2], [1, -1]];
 /// The [doses](SystemRemedies::doses) with which they turn their mechanism on.
 const JOINT_DOSES: [[usize; 2]; 5] = [[1, 0], [2, 0], [0, 0], [1, 1], [2, 1]];
-/// The steps by which a value moves towards the baseline's until it is safe.
-const MILDER_STEPS: [isize; 6] = [1, 2, 3, 4, 5, 8];
 
 /// The remedies of a search space.
 #[derive(Clone)]
 pub(crate) struct SystemRemedies<'a> {
-    space: &'a Space,
+    pub(super) space: &'a Space,
     /// The settings of each remedy.
-    dials: Vec<Vec<Dial<'a>>>,
+    pub(super) dials: Vec<Vec<Dial<'a>>>,
     /// The remedy of each gene.
     remedy_of_gene: Vec<usize>,
     /// For each gene, the p99 of its slowest service without faults, in seconds.
@@ -90,6 +89,39 @@ impl<'a> SystemRemedies<'a> {
         rest
     }
 
+    /// Whether a candidate leaves the setting of a gene alone in some of the gene's places.
+    pub(super) fn lacks(&self, changes: &Changes, gene: usize) -> bool {
+        let own = &self.space.genes[gene];
+        let present = changes.keys().map(|other| &self.space.genes[*other]);
+        let same = present.filter(|other| other.setting.name == own.setting.name);
+        let changed: BTreeSet<usize> = same.flat_map(Gene::extent).copied().collect();
+        !own.extent().is_subset(&changed)
+    }
+
+    /// These changes with each setting that has one value set wherever it can have that value.
+    pub(super) fn widest(&self, changes: &Changes) -> Changes {
+        let mut wide = changes.clone();
+        for dial in self.differing(changes, BASELINE).into_iter().flat_map(|at| &self.dials[at]) {
+            let values = self.values_of(dial, changes);
+            if let [value] = values[..] {
+                wide = dial.replaced(&wide, dial.everywhere(value));
+            }
+        }
+        wide
+    }
+
+    /// The different values that a candidate gives a setting.
+    pub(super) fn values_of(&self, dial: &Dial<'_>, changes: &Changes) -> Vec<Value> {
+        let mut values = Vec::new();
+        for (gene, position) in dial.part(changes) {
+            let value = self.space.genes[gene].values[position];
+            if !values.contains(&value) {
+                values.push(value);
+            }
+        }
+        values
+    }
+
     /// For each way to soften a remedy, the candidates along it, the nearest first.
     pub(crate) fn milder(&self, changes: &Changes, remedy: usize) -> Vec<Vec<Changes>> {
         let mut ways = Vec::new();
@@ -128,9 +160,12 @@ impl<'a> SystemRemedies<'a> {
         };
 
         let way = |direction: &isize| {
-            let turned = MILDER_STEPS.map(|steps| dial.turned(changes, direction * steps));
-            let mut way: Vec<Changes> = turned.into_iter().flatten().collect();
-            way.dedup();
+            let is_on_same_side = |child: &Changes| {
+                let below = gene.values_below_baseline();
+                gene.baseline.is_none() || (child[&position] < below) == (value < below)
+            };
+            let next = |child: &Changes| dial.turned(child, *direction).filter(is_on_same_side);
+            let mut way: Vec<Changes> = std::iter::successors(next(changes), next).collect();
             way.push(dial.replaced(changes, Changes::new()));
             way
         };
@@ -188,7 +223,7 @@ impl<'a> SystemRemedies<'a> {
     }
 
     /// The services that have genes of their own, those first whose failures these settings cure.
-    fn failing_services(&self, dials: &[Dial<'_>]) -> Vec<usize> {
+    pub(super) fn failing_services(&self, dials: &[Dial<'_>]) -> Vec<usize> {
         let mut genes: Vec<(usize, &Gene)> = dials.iter().flat_map(Dial::genes).collect();
         genes.retain(|(_, gene)| gene.scope.is_some() && gene.services.len() == 1);
         genes.shared_sort_by(|(first, _), (second, _)| {
@@ -218,7 +253,7 @@ impl<'a> SystemRemedies<'a> {
     }
 
     /// The ways to change a setting that the parent leaves alone: everywhere, or at one service.
-    fn additions(&self, dial: &Dial<'_>, parent: &Changes) -> Vec<Changes> {
+    pub(super) fn additions(&self, dial: &Dial<'_>, parent: &Changes) -> Vec<Changes> {
         let everywhere =
             self.doses(dial.widest_position()).into_iter().map(|value| dial.everywhere(value));
         let mut lists = vec![everywhere.collect::<Vec<_>>()];
@@ -244,19 +279,19 @@ impl<'a> SystemRemedies<'a> {
     }
 
     /// For each of the services that fail most, the values of a setting there.
-    fn at_single_services(&self, dial: &Dial<'_>) -> Vec<Vec<Changes>> {
+    pub(super) fn at_single_services(&self, dial: &Dial<'_>) -> Vec<Vec<Changes>> {
         let services = self.failing_services(std::slice::from_ref(dial));
-        let mut lists = Vec::new();
-        for service in services.into_iter().take(SERVICES_TRIED) {
-            let is_there = |gene: &Gene| gene.services.iter().eq([&service]);
-            let Some((position, _)) = dial.genes().find(|(_, gene)| is_there(gene)) else {
-                continue;
-            };
-            let there =
-                |value| dial.cover(|gene| gene.position_of(value).filter(|_| is_there(gene)));
-            lists.push(self.doses(position).into_iter().map(there).collect());
-        }
-        lists
+        let lists = services.into_iter().take(SERVICES_TRIED).map(|at| self.at_service(dial, at));
+        lists.collect()
+    }
+
+    /// The values of a setting at one service, in the order in which they are tried.
+    pub(super) fn at_service(&self, dial: &Dial<'_>, service: usize) -> Vec<Changes> {
+        let is_there = |gene: &Gene| gene.services.iter().eq([&service]);
+        let own = dial.genes().find(|(_, gene)| gene.scope.is_some() && is_there(gene));
+        let doses = own.map(|(position, _)| self.doses(position)).unwrap_or_default();
+        let there = |value| dial.cover(|gene| gene.position_of(value).filter(|_| is_there(gene)));
+        doses.into_iter().map(there).collect()
     }
 
     /// For each callee, the shortest timeout of at least so many times its p99.
@@ -269,8 +304,8 @@ impl<'a> SystemRemedies<'a> {
         })
     }
 
-    /// The ways to adjust a setting that the parent has changed.
-    fn adjustments(&self, dial: &Dial<'_>, parent: &Changes) -> Vec<Changes> {
+    /// The ways to adjust a setting that the parent has changed: its values, and its places.
+    pub(super) fn adjustments(&self, dial: &Dial<'_>, parent: &Changes) -> Vec<Changes> {
         let present = dial.part(parent);
         let turned =
             [-1, 1, -2, 2, -4, 4].into_iter().filter_map(|steps| dial.turned(parent, steps));
@@ -292,15 +327,11 @@ impl<'a> SystemRemedies<'a> {
                 places.push(with(parent, Changes::from([(gene, next)])));
             }
         }
-
-        // A service that still fails may need a value of its own.
-        let local = interleaved(self.at_single_services(dial));
-        let local = local.into_iter().map(|part| with(parent, part));
-        [interleaved(vec![values, places]), local.collect()].concat()
+        interleaved(vec![values, places])
     }
 
     /// The parent with two settings of a remedy changed together.
-    fn joint_changes(&self, parent: &Changes, remedy: usize) -> Vec<Changes> {
+    pub(super) fn joint_changes(&self, parent: &Changes, remedy: usize) -> Vec<Changes> {
         let [first, second, ..] = &self.dials[remedy][..] else { return Vec::new() };
         if first.widest().baseline.is_some() || !first.part(parent).is_empty() {
             let step = |[by_first, by_second]: [isize; 2]| {
@@ -388,7 +419,10 @@ impl Remedies for SystemRemedies<'_> {
         for dial in &self.dials[remedy] {
             let is_changed = !dial.part(parent).is_empty();
             lists.push(if is_changed {
-                self.adjustments(dial, parent)
+                // A service that still fails may need a value of its own.
+                let local = interleaved(self.at_single_services(dial)).into_iter();
+                let local = local.map(|part| with(parent, part));
+                self.adjustments(dial, parent).into_iter().chain(local).collect()
             } else {
                 self.additions(dial, parent)
             });
@@ -407,10 +441,8 @@ impl Remedies for SystemRemedies<'_> {
     }
 
     fn complete(&self, child: &Changes, parent: &Changes, tries: u32) -> Option<Changes> {
-        let genes = &self.space.genes;
-        let is_new = |gene: &&usize| {
-            parent.keys().all(|old| genes[*old].setting.name != genes[**gene].setting.name)
-        };
+        // A change that reaches further needs there what it has needed so far.
+        let is_new = |gene: &&usize| self.lacks(parent, **gene);
         let accompanied = |with_companions: bool| {
             let mut changes = child.clone();
             for gene in child.keys().filter(is_new) {
@@ -439,7 +471,7 @@ fn is_punished(gene: &Gene, value: usize, kinds: &[EpisodeKind]) -> bool {
 }
 
 /// A candidate with further changes.
-fn with(parent: &Changes, part: Changes) -> Changes {
+pub(super) fn with(parent: &Changes, part: Changes) -> Changes {
     parent.clone().into_iter().chain(part).collect()
 }
 

@@ -1,5 +1,6 @@
 //! Repairs a candidate that gains, but is not feasible. The guilty remedy moves to its nearest safe
-//! values, keeps fewer services, gets a longer wait beside it, or goes.
+//! values, keeps fewer services, gets a longer wait beside it, or goes. Outside the generations, every
+//! single step of polishing is a repair too.
 
 use std::collections::BTreeSet;
 
@@ -10,6 +11,7 @@ use hms_scenario::model::EpisodeKind;
 use hms_study::outcomes::Stopped;
 
 use super::Search;
+use super::remedies::with;
 use crate::genes::space::Changes;
 use crate::plan::conditions::Condition;
 use crate::rating::hazard::Hazard;
@@ -74,6 +76,9 @@ impl Hurdle {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Mending {
     SoftenOrDrop,
+    /// Another remedy may make it safe, as least connections does for a replica that hangs and is no
+    /// longer ejected. That takes too many trials for each child of a generation.
+    AnyStep,
     /// Only parts of the rejected candidate stay in the population, and one that has `passed` the
     /// gate. That ends with the baseline at the latest.
     OnlyDrop,
@@ -86,7 +91,7 @@ impl Search<'_> {
         trials: &mut Trials<'_>,
         children: &[Changes],
     ) -> Result<(), Stopped> {
-        if let Some(blocked) = self.race(trials, children)? {
+        if let Some(blocked) = self.race(trials, children, None)? {
             self.repair(trials, blocked, Mending::SoftenOrDrop)?;
         }
         Ok(())
@@ -106,7 +111,7 @@ impl Search<'_> {
         if rated.is_feasible() {
             self.select_population(vec![rated]);
         } else {
-            self.repair(trials, rated, Mending::SoftenOrDrop)?;
+            self.repair(trials, rated, Mending::AnyStep)?;
         }
         Ok(())
     }
@@ -134,9 +139,6 @@ impl Search<'_> {
         if let Some(genetic) = self.strategy.genetic() {
             genetic.forget_tries();
         }
-
-        // The fallback finalist may be the rejected candidate, which would be chosen again forever.
-        self.costly = None;
 
         self.gate_trials = trials.count() - used;
         self.last_progress = used;
@@ -192,7 +194,7 @@ impl Search<'_> {
                 self.parents.remove(repair);
             }
 
-            match self.race(trials, &repairs)? {
+            match self.race(trials, &repairs, Some(&blocked))? {
                 Some(next) => blocked = next,
                 None => break,
             }
@@ -270,14 +272,24 @@ impl Search<'_> {
         // Several short waits add up under a stall, so a guilty one may stay bolder without the others.
         let stalls = hurdle.stalls(trials);
         let mut ways = self.remedies.safeguards(blocked, &stalls);
+        let mut origins = BTreeSet::new();
         for safe in &safe_parts {
             let bases = BTreeSet::from([safe.clone(), self.remedies.unexposed(safe, &stalls)]);
             for remedy in self.remedies.differing(blocked, safe) {
-                for mut changes in bases.iter().cloned() {
-                    changes.extend(self.remedies.part(blocked, remedy));
+                let guilty_part = self.remedies.part(blocked, remedy);
+                for base in &bases {
+                    let changes = with(base, guilty_part.clone());
                     ways.extend(self.ways_to_soften(trials, &changes, remedy, hurdle));
                 }
+                origins.insert(with(safe, guilty_part));
             }
+        }
+
+        // With several guilty remedies, the steps begin at the safe part with each of them.
+        for origin in origins.iter().filter(|_| mending == Mending::AnyStep) {
+            ways.extend(
+                self.steps_around(trials, origin, hurdle).into_iter().map(|step| vec![step]),
+            );
         }
 
         // Each way gives its first candidate that passes. It must pass the other hazards too, since
@@ -292,6 +304,39 @@ impl Search<'_> {
             }
         }
         Ok((repairs, guilty))
+    }
+
+    /// The steps from a blocked candidate by the remedies that have acted in any run, also at the
+    /// service that has the fault alone, and that candidate without any change there.
+    fn steps_around(
+        &self,
+        trials: &Trials<'_>,
+        blocked: &Changes,
+        hurdle: &Hurdle,
+    ) -> Vec<Changes> {
+        let gifts = self.donors.for_leader(&self.remedies, blocked);
+        let remedies = &self.acting_remedies() | &self.remedies.differing(blocked, BASELINE);
+        let target = self.target_of(trials, hurdle);
+
+        let mut steps = Vec::from_iter(target.map(|at| self.remedies.sparing(blocked, at)));
+        for remedy in remedies {
+            steps.extend(self.remedies.steps(blocked, remedy, &gifts));
+            steps.extend(target.iter().flat_map(|at| self.remedies.added_at(blocked, remedy, *at)));
+        }
+        steps
+    }
+
+    /// The position of the service that has the fault of a hurdle, if it is one.
+    fn target_of(&self, trials: &Trials<'_>, hurdle: &Hurdle) -> Option<usize> {
+        match hurdle {
+            Hurdle::Hazards(positions) => {
+                positions.iter().rev().find_map(|position| trials.hazard(*position).service())
+            }
+            Hurdle::Limits(_, seeds) => {
+                let episode = self.space.scenario.episode(seeds[0]);
+                episode.and_then(|episode| episode.service).map(|service| service.index())
+            }
+        }
     }
 
     /// The remedies of a candidate that the leader lacks in this form, or else all. The leader is
@@ -310,17 +355,7 @@ impl Search<'_> {
         remedy: usize,
         hurdle: &Hurdle,
     ) -> Vec<Vec<Changes>> {
-        let target = match hurdle {
-            Hurdle::Hazards(positions) => {
-                positions.iter().rev().find_map(|position| trials.hazard(*position).service())
-            }
-            Hurdle::Limits(_, seeds) => {
-                let episode = self.space.scenario.episode(seeds[0]);
-                episode.and_then(|episode| episode.service).map(|service| service.index())
-            }
-        };
-
-        let narrowed = self.remedies.narrowed(changes, remedy, target);
+        let narrowed = self.remedies.narrowed(changes, remedy, self.target_of(trials, hurdle));
         let mut ways = self.remedies.milder(changes, remedy);
         ways.extend(narrowed.into_iter().map(|child| vec![child]));
         ways

@@ -15,6 +15,7 @@ use hms_study::outcomes::Stopped;
 use super::answer::{Dropped, SearchResult};
 use super::front::Point;
 use super::guard::Rejected;
+use super::polishing::STEPS_ARE_LEFT;
 use super::verdict::Confirmation;
 use super::{Phase, Run, choice};
 use crate::genes::space::Changes;
@@ -80,6 +81,7 @@ impl Run<'_> {
         self.effort.trials = self.effort.trials.max(self.trials_read());
         let mut assumptions = plan.assumptions();
         assumptions.extend(self.guard.note_on_sample.clone());
+        assumptions.extend(self.polishing.has_steps_left().then(|| STEPS_ARE_LEFT.to_owned()));
         assumptions.append(&mut self.shortfalls);
 
         self.result = Some(SearchResult {

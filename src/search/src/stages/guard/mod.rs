@@ -31,6 +31,8 @@ const BOLDER_GAIN_MIN: f64 = 0.1;
 /// After this many rejections, remedies are only dropped. So the gate ends, at worst with the
 /// baseline.
 const REPAIRS_MAX: usize = 8;
+/// Repairs may add remedies while there is room for so many more candidates at the gate.
+const ROUNDS_AFTER_ANY_STEP: u32 = 4;
 
 const NONE_HAS_PASSED: &str = "The budget of the checks for harm has ended before any candidate \
     passed them. Another --seed, or fewer --genes, may find one that does.";
@@ -65,7 +67,7 @@ enum Until {
 }
 
 /// The state of the gate: the findings on the present candidate, and the earlier rejections.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Guard {
     pub(crate) tolerance: Tolerance,
     pub(crate) rejected: Vec<Rejected>,
@@ -126,6 +128,11 @@ impl Guard {
         if self.checked == *candidate { &self.objections } else { &[] }
     }
 
+    /// The last candidate that has passed, unless that is the baseline.
+    pub(super) fn last_passed(&self) -> Option<&Changes> {
+        self.passed.as_ref().map(|passed| &passed.changes).filter(|changes| !changes.is_empty())
+    }
+
     /// Whether a candidate has failed at the gate.
     pub(super) fn has_rejected(&self, changes: &Changes) -> bool {
         self.rejected.iter().any(|rejected| rejected.changes == *changes)
@@ -155,10 +162,17 @@ impl Run<'_> {
         self.share = Share::Gate;
         let has_passed = self.within(Share::Gate, |run| {
             first(run)?;
-            while !run.passes_gate(&run.winner().clone(), Until::FirstObjection)? {
-                run.replace_winner()?;
+
+            // A repair is polished only once it has passed, so that there is one to fall back on.
+            loop {
+                if !run.passes_gate(&run.winner().clone(), Until::FirstObjection)? {
+                    run.replace_winner()?;
+                } else if run.search_on()? {
+                    run.choose_again()?;
+                } else {
+                    return Ok::<(), SearchError>(());
+                }
             }
-            Ok::<(), SearchError>(())
         })?;
         if has_passed.is_some() { Ok(()) } else { self.fall_back() }
     }
@@ -200,7 +214,7 @@ impl Run<'_> {
 
     /// Checks the leader of the generations, and has it repaired if it fails. Returns whether it
     /// was rejected.
-    pub(super) fn guard_leader(&mut self) -> Result<bool, SearchError> {
+    pub(crate) fn guard_leader(&mut self) -> Result<bool, SearchError> {
         let is_rejected = !self.passes_gate(&self.search.leader().clone(), Until::LastCheck)?;
         if is_rejected {
             self.reject()?;
@@ -275,6 +289,11 @@ impl Run<'_> {
     /// Rejects the winner, and chooses among its repairs and the rest of the population.
     fn replace_winner(&mut self) -> Result<(), SearchError> {
         self.reject()?;
+        self.polishing.is_outdated = true;
+        self.choose_again()
+    }
+
+    fn choose_again(&mut self) -> Result<(), SearchError> {
         self.choose()?;
         if self.plan.objectives().len() > 1 {
             self.find_front()?;
@@ -294,9 +313,15 @@ impl Run<'_> {
 
         // A part of the candidate is likelier to pass than a milder form, so the last rounds go to
         // those.
-        let has_room = self.share != Share::Gate || self.has_room_for_gate(Share::Gate, 1);
-        let may_soften = has_room && self.guard.rejected.len() < REPAIRS_MAX;
-        let mending = if may_soften { Mending::SoftenOrDrop } else { Mending::OnlyDrop };
+        let has_room =
+            |rounds| self.share != Share::Gate || self.has_room_for_gate(Share::Gate, rounds);
+        let mending = if !has_room(1) || self.guard.rejected.len() >= REPAIRS_MAX {
+            Mending::OnlyDrop
+        } else if has_room(ROUNDS_AFTER_ANY_STEP) && self.plan.polish_trials() > 0 {
+            Mending::AnyStep
+        } else {
+            Mending::SoftenOrDrop
+        };
 
         // Repairs race against the population, so they run at the size of the generations.
         let size = self.trials.resize(self.plan.sizes.search);
