@@ -8,10 +8,11 @@ use super::{Candidate, Judgement, Testbed};
 use crate::genes::difference::with_overrides;
 use crate::plan::change::stored_changes;
 use crate::plan::method::Stage;
+use crate::plan::seeds::Sample;
 use crate::plan::tolerance::Tolerance;
 use crate::plan::{SearchError, SearchPlan};
-use crate::rating::rate;
-use crate::rating::trials::Trials;
+use crate::rating::trials::{Hazards, Trials};
+use crate::rating::{rate, rate_one};
 use crate::stages::choice::choose_among;
 use crate::stages::evolve::race::Track;
 use crate::stages::{Run, Surroundings};
@@ -50,13 +51,7 @@ impl Testbed {
     /// # Errors
     /// [`SearchError`], if it was stopped.
     pub fn answer(&self, table: &Table<'_>, best: &Candidate) -> Result<Answer, SearchError> {
-        let mut run = self.resume(table)?;
-
-        // Needless changes may cost more than the others gain, and would keep it from the lead.
-        let Run { search, trials, .. } = &mut run;
-        let track = Track { seeds: &search.choice_seeds(), scoring: search.scoring.clone() };
-        let simplest = choose_among(trials, search, &track, std::slice::from_ref(best))?;
-        search.adopt_whole(trials, &simplest[0].changes)?;
+        let mut run = self.adopt(table, best, |_| true)?;
         run.perform(&LAST_STAGES)?;
 
         // The method has run the search seeds with its best candidate and the baseline already.
@@ -72,20 +67,38 @@ impl Testbed {
     /// # Errors
     /// [`SearchError`], if it was stopped.
     pub fn gate(&mut self, table: &Table<'_>, best: &Candidate) -> Result<Candidate, SearchError> {
-        let mut run = self.resume(table)?;
-        run.search.adopt_whole(&mut run.trials, best)?;
+        let mut run = self.adopt(table, best, |score| score <= 0.0)?;
         run.guard_leader()?;
 
         let leader = run.search.leader().clone();
-        (self.hazards, self.guard) = (run.trials.into_hazards(), run.guard);
+        (self.hazards, self.guard) = (run.trials.replace_hazards(Hazards::new()), run.guard);
         self.gate_trials += table.trials_read();
         Ok(leader)
     }
 
-    /// A search that knows what the gate has found so far.
-    fn resume<'a>(&'a self, table: &'a Table<'a>) -> Result<Run<'a>, SearchError> {
-        let trials = Trials::new(&self.plan, table).with_hazards(self.hazards.clone());
+    /// A search that is led by a candidate or its repair, and knows what the gate has found so far.
+    /// Needless changes may cost more than the others gain, and would keep it from the lead. So it
+    /// `is_simplified` first, depending on its score.
+    fn adopt<'a>(
+        &'a self,
+        table: &'a Table<'a>,
+        candidate: &Candidate,
+        is_simplified: impl FnOnce(f64) -> bool,
+    ) -> Result<Run<'a>, SearchError> {
+        let trials = Trials::new(&self.plan, table);
         let mut run = Run::begin(trials, 0, Surroundings::quiet(&|_| Ok(())))?;
+        let Run { search, trials, .. } = &mut run;
+
+        let sample = Sample::new(search.member_seeds(), &[]);
+        let mut rated = rate_one(trials, &search.scoring, candidate, sample)?;
+        if is_simplified(rated.score) {
+            let track = Track { seeds: &search.choice_seeds(), scoring: search.scoring.clone() };
+            rated = choose_among(trials, search, &track, &[rated.changes])?.remove(0);
+        }
+
+        // The choice would drop a candidate that fails in a hazard, where this has it repaired.
+        trials.replace_hazards(self.hazards.clone());
+        search.adopt_whole(trials, &rated.changes)?;
         run.guard = self.guard.clone();
         Ok(run)
     }

@@ -138,9 +138,9 @@ impl Testbed {
         rate_one(&mut trials, &scoring, candidate, sample)?;
 
         let read_before = table.trials_read();
-        let mut trials = trials.with_hazards(self.hazards.clone());
+        trials.replace_hazards(self.hazards.clone());
         let rated = rate_one(&mut trials, &scoring, candidate, sample)?;
-        self.hazards = trials.into_hazards();
+        self.hazards = trials.replace_hazards(Hazards::new());
         self.gate_trials += table.trials_read() - read_before;
 
         for (condition, seeds) in sample.batches() {

@@ -33,8 +33,8 @@ pub(crate) const SITES_MAX: usize = 3;
 pub(crate) const SITE_CASES_MAX: usize = 54;
 /// The most trials that look into the single cases in which a candidate has done harm.
 const SINGLE_CASE_TRIALS_MAX: u64 = 2 * (REPLAYS_MAX + SITES_MAX * SITE_CASES_MAX) as u64;
-/// Candidates that are rated while the winner's changes are removed one by one: about two rounds of
-/// four changes.
+/// About the candidates that run all validation seeds while the winner is simplified, or its shares
+/// are measured.
 const REDUCED_CANDIDATES: usize = 8;
 /// About the new candidates on the curves of a winner's changes.
 const CURVE_POINTS: usize = 8;
@@ -218,7 +218,7 @@ impl SearchPlan {
         finalists as u64 + self.reduction_trials()
     }
 
-    /// The trials that remove the winner's changes one by one.
+    /// The trials of the winner without some of its changes.
     fn reduction_trials(&self) -> u64 {
         (REDUCED_CANDIDATES * self.seeds.validation.len() * self.scenarios().len()) as u64
     }

@@ -137,13 +137,9 @@ impl<'a> Trials<'a> {
         }
     }
 
-    /// The same with the hazards of an earlier part of the search.
-    pub(crate) fn with_hazards(self, hazards: Hazards) -> Self {
-        Trials { hazards, ..self }
-    }
-
-    pub(crate) fn into_hazards(self) -> Hazards {
-        self.hazards
+    /// Goes on with the hazards of another part of the search. Returns its own.
+    pub(crate) fn replace_hazards(&mut self, hazards: Hazards) -> Hazards {
+        std::mem::replace(&mut self.hazards, hazards)
     }
 
     /// Switches to the scenarios of a phase, and forgets the results of earlier phases.

@@ -10,6 +10,8 @@ use crate::plan::pace::Pace;
 
 /// A verdict may end so much after the time limit, since all else is lost without it.
 const GRACE_ONE_IN: u32 = 10;
+/// Polishing gets at least this part of the time that it shares with the generations.
+const POLISH_ONE_IN: u32 = 3;
 
 impl Run<'_> {
     /// Does some work within a share and what earlier ones have left; `None` if that was not enough.
@@ -53,6 +55,20 @@ impl Run<'_> {
         Allowance {
             trials: self.plan.allowed_until(share).map(|most| self.read_before + most),
             until: time.map(until),
+        }
+    }
+
+    /// How far the generations may go. They leave a part of their share to polishing.
+    pub(super) fn allowance_of_generations(&self) -> Allowance {
+        let Allowance { trials, until } = self.allowance(Share::Generations);
+        let began = self.surroundings.began;
+        let left = self.plan.polish_trials();
+        let time_left = |until: Instant| {
+            if left > 0 { (until - began) / POLISH_ONE_IN } else { Duration::ZERO }
+        };
+        Allowance {
+            trials: trials.map(|most| most.saturating_sub(left)),
+            until: until.map(|until| until - time_left(until)),
         }
     }
 

@@ -53,10 +53,10 @@ impl Run<'_> {
 
 /// The finalists of the generations. Without any, it is the best child that exceeds a limit: the
 /// verdict warns of that, and users may prefer it to no gain at all. A collapse is more than a cost,
-/// and a campaign has stated its limits itself.
+/// a campaign has stated its limits itself, and a repair has to keep them.
 pub(super) fn entrants(trials: &Trials<'_>, search: &Search<'_>) -> Vec<Changes> {
     let finalists = search.finalists();
-    if !finalists.is_empty() || trials.plan.campaign().is_some() {
+    if !finalists.is_empty() || trials.plan.campaign().is_some() || trials.hazards() > 0 {
         return finalists;
     }
 
@@ -65,9 +65,7 @@ pub(super) fn entrants(trials: &Trials<'_>, search: &Search<'_>) -> Vec<Changes>
         let [before, after] = [BASELINE, changes].map(|side| trials.mean(side, batch).ok());
         Some(search.scoring.score(&before?, &after?, trials.plan.space.size(changes)))
     };
-    let harmless = search.beyond_limits().filter(|child| {
-        trials.failed_hazard(child).is_none() && trials.collapses(child).is_empty()
-    });
+    let harmless = search.beyond_limits().filter(|child| trials.collapses(child).is_empty());
     let scored =
         harmless.filter_map(|child| Some((score(child).filter(|score| *score > 0.0)?, child)));
     Vec::from_iter(

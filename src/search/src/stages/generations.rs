@@ -1,5 +1,8 @@
 //! Runs generations until the search ends, which it does in the last phase.
 
+use std::time::Instant;
+
+use hms_study::outcomes::Allowance;
 use hms_trial::ObjectiveKind;
 
 use super::evolve::{Search, SearchEnd};
@@ -36,8 +39,9 @@ impl Run<'_> {
     /// criterion holds.
     pub(super) fn evolve(&mut self) -> Result<(), SearchError> {
         self.record()?;
-        self.within(Share::Generations, |run| {
-            if run.search.try_rules(&mut run.trials)? { run.record() } else { Ok(()) }
+        let table = self.trials.table;
+        table.within(self.allowance_of_generations(), || {
+            if self.search.try_rules(&mut self.trials)? { self.record() } else { Ok(()) }
         })?;
 
         // A campaign whose budget is spent still runs one generation in its last phase.
@@ -50,10 +54,10 @@ impl Run<'_> {
                 self.search.follow(self.course.clone());
             }
 
-            let step = |run: &mut Self| run.advance(&mut is_gate_due);
-            let end = match self.within(Share::Generations, step)? {
+            let allowance = self.allowance_of_generations();
+            let end = match table.within(allowance, || self.advance(&mut is_gate_due))? {
                 Some(end) => end,
-                None => Some(self.end_early()?),
+                None => Some(self.end_early(allowance)?),
             };
             match end {
                 Some(end) if phase == self.plan.last_phase() => break end,
@@ -84,10 +88,11 @@ impl Run<'_> {
     }
 
     /// Keeps what a generation has found until its share was spent.
-    fn end_early(&mut self) -> Result<SearchEnd, SearchError> {
+    fn end_early(&mut self, allowance: Allowance) -> Result<SearchEnd, SearchError> {
         self.search.close_generation(&self.trials);
         self.record()?;
-        Ok(if self.is_late_for(Share::Generations) { SearchEnd::Time } else { SearchEnd::Trials })
+        let is_late = allowance.until.is_some_and(|until| Instant::now() >= until);
+        Ok(if is_late { SearchEnd::Time } else { SearchEnd::Trials })
     }
 
     /// Whether the leader should meet the gate now: halfway, or from a quarter on if it has stalled.

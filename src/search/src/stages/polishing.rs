@@ -43,11 +43,14 @@ impl Run<'_> {
     }
 
     /// Goes on once a repair has passed the gate, and returns whether that has given a new leader.
-    /// One generation offers all donors again, and polishing begins with the guilty remedies.
+    /// The generations go on for one more, and polishing begins with the guilty remedies.
     pub(super) fn search_on(&mut self) -> Result<bool, SearchError> {
         let Polishing { rounds, is_outdated, .. } = self.polishing;
         let is_due = rounds > 0 && is_outdated && self.plan.polish_trials() > 0;
-        if !is_due || !self.has_room_for_gate(Share::Gate, GATE_ROUNDS_LEFT + 1) {
+        if !is_due
+            || self.guard.only_drops()
+            || !self.has_room_for_gate(Share::Gate, GATE_ROUNDS_LEFT + 1)
+        {
             return Ok(false);
         }
 

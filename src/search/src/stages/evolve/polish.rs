@@ -42,7 +42,7 @@ enum Subject<'s> {
 }
 
 impl Search<'_> {
-    /// Polishes the leader until no step gains. Each turn that finds a new one counts as a generation.
+    /// Polishes the leader until no step gains. The turns up to each new one count as a generation.
     /// `budget` is about how many trials that may take; after a rejection, it begins with the `guilty` changes.
     pub(crate) fn polish(
         &mut self,
@@ -54,8 +54,8 @@ impl Search<'_> {
 
         // Prices are shares of the baseline's loss, which more seeds tell better.
         if let Ok(unit) = trials.mean(BASELINE, (Condition::Scenario, self.active_seeds())) {
-            self.scoring.unit = unit;
-            self.rate_population(trials)?;
+            let before = std::mem::replace(&mut self.scoring.unit, unit);
+            self.rate_population(trials).inspect_err(|_| self.scoring.unit = before)?;
         }
         self.update_blame(trials);
 

@@ -8,7 +8,7 @@ use hms_evolve::algorithms::mixing::Remedies;
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
 use hms_scenario::model::EpisodeKind;
-use hms_study::outcomes::Stopped;
+use hms_study::outcomes::{Allowance, Stopped};
 
 use super::Search;
 use super::remedies::with;
@@ -175,7 +175,7 @@ impl Search<'_> {
         &mut self,
         trials: &mut Trials<'_>,
         mut blocked: Rated,
-        mending: Mending,
+        mut mending: Mending,
     ) -> Result<BTreeSet<usize>, Stopped> {
         let mut first_guilty = None;
         for _ in 0..ROUNDS {
@@ -197,6 +197,9 @@ impl Search<'_> {
             match self.race(trials, &repairs, Some(&blocked))? {
                 Some(next) => blocked = next,
                 None => break,
+            }
+            if mending == Mending::AnyStep {
+                mending = Mending::SoftenOrDrop;
             }
         }
         Ok(first_guilty.unwrap_or_default())
@@ -285,15 +288,31 @@ impl Search<'_> {
             }
         }
 
-        // With several guilty remedies, the steps begin at the safe part with each of them.
-        for origin in origins.iter().filter(|_| mending == Mending::AnyStep) {
-            ways.extend(
-                self.steps_around(trials, origin, hurdle).into_iter().map(|step| vec![step]),
-            );
-        }
+        self.first_that_pass(trials, ways, hurdle, &mut repairs)?;
 
-        // Each way gives its first candidate that passes. It must pass the other hazards too, since
-        // the race would drop it otherwise.
+        // With several guilty remedies, the steps begin at the safe part with each of them. They are
+        // many, so they get no more trials than a candidate at the gate.
+        if mending == Mending::AnyStep {
+            let steps = origins.iter().flat_map(|origin| self.steps_around(trials, origin, hurdle));
+            let ways = steps.map(|step| vec![step]).collect();
+            let table = trials.table;
+            let last = table.trials_read() + self.plan.gate_round();
+            table.within(Allowance { trials: Some(last), until: None }, || {
+                self.first_that_pass(trials, ways, hurdle, &mut repairs)
+            })?;
+        }
+        Ok((repairs, guilty))
+    }
+
+    /// Adds the first candidate of each way that passes a hurdle to the `repairs`. It must pass the
+    /// other hazards too, since the race would drop it otherwise.
+    fn first_that_pass(
+        &self,
+        trials: &mut Trials<'_>,
+        ways: Vec<Vec<Changes>>,
+        hurdle: &Hurdle,
+        repairs: &mut Vec<Changes>,
+    ) -> Result<(), Stopped> {
         let all_hazards = Hurdle::Hazards((0..trials.hazards()).rev().collect());
         for way in ways {
             for child in way.into_iter().filter(|child| self.space.is_valid(child)) {
@@ -303,7 +322,7 @@ impl Search<'_> {
                 }
             }
         }
-        Ok((repairs, guilty))
+        Ok(())
     }
 
     /// The steps from a blocked candidate by the remedies that have acted in any run, also at the

@@ -13,6 +13,7 @@ use hms_settings::System;
 use hms_study::outcomes::Stopped;
 
 use super::answer::{Dropped, SearchResult};
+use super::evolve::SearchEnd;
 use super::front::Point;
 use super::guard::Rejected;
 use super::polishing::STEPS_ARE_LEFT;
@@ -74,6 +75,10 @@ impl Run<'_> {
         let folder = self.surroundings.folder;
         let scenario = plan.inputs().scenario();
         let is_automatic = plan.objectives().is_empty() && !scenario.slos.is_empty();
+        let meets_slos = self.trials.at(plan.sizes.search, |trials| {
+            let first = trials.mean(BASELINE, (Condition::Scenario, plan.seeds.of_members()));
+            first.is_ok_and(|figures| figures.slo_excess == 0.0)
+        });
         let is_clean_without_faults = confirmation.comparisons.iter().any(|comparison| {
             comparison.condition == Condition::NoFaults && comparison.baseline.error_rate == 0.0
         });
@@ -81,7 +86,8 @@ impl Run<'_> {
         self.effort.trials = self.effort.trials.max(self.trials_read());
         let mut assumptions = plan.assumptions();
         assumptions.extend(self.guard.note_on_sample.clone());
-        assumptions.extend(self.polishing.has_steps_left().then(|| STEPS_ARE_LEFT.to_owned()));
+        let lacks_trials = self.polishing.has_steps_left() && self.effort.ended != SearchEnd::Time;
+        assumptions.extend(lacks_trials.then(|| STEPS_ARE_LEFT.to_owned()));
         assumptions.append(&mut self.shortfalls);
 
         self.result = Some(SearchResult {
@@ -89,7 +95,7 @@ impl Run<'_> {
             baseline: plan.baseline.clone(),
             request: plan.request.clone(),
             has_slos: plan.scenarios().iter().any(|inputs| !inputs.scenario().slos.is_empty()),
-            has_passed_over_slos: is_automatic && self.search.scoring.unit.slo_excess == 0.0,
+            has_passed_over_slos: is_automatic && meets_slos,
             baseline_note: plan.baseline_note(),
             start_warning: plan.start_warning().filter(|_| !is_clean_without_faults),
             assumptions,

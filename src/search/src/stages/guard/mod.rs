@@ -128,6 +128,11 @@ impl Guard {
         if self.checked == *candidate { &self.objections } else { &[] }
     }
 
+    /// Whether so many candidates have failed that no change is added any more.
+    pub(super) fn only_drops(&self) -> bool {
+        self.rejected.len() >= REPAIRS_MAX
+    }
+
     /// The last candidate that has passed, unless that is the baseline.
     pub(super) fn last_passed(&self) -> Option<&Changes> {
         self.passed.as_ref().map(|passed| &passed.changes).filter(|changes| !changes.is_empty())
@@ -315,7 +320,7 @@ impl Run<'_> {
         // those.
         let has_room =
             |rounds| self.share != Share::Gate || self.has_room_for_gate(Share::Gate, rounds);
-        let mending = if !has_room(1) || self.guard.rejected.len() >= REPAIRS_MAX {
+        let mending = if !has_room(1) || self.guard.only_drops() {
             Mending::OnlyDrop
         } else if has_room(ROUNDS_AFTER_ANY_STEP) && self.plan.polish_trials() > 0 {
             Mending::AnyStep
