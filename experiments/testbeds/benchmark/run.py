@@ -16,12 +16,14 @@ from pathlib import Path
 
 import hms
 
-from rivals import RIVALS
+from report import UNSEEN
+from rivals import RIVALS, optimize
 
 COLUMNS = ["problem", "method", "seed", "trials", *hms.benchmark.Answer._fields]
 FIRST_SEED = 1001
-#: The budget of a long search, which only looks for the reference of a problem.
-LONG_TRIALS = 4000
+#: A long search only looks for the reference of a problem. It has so many times the budget.
+LONG = 5
+SEARCHES = ("guided", "guided-without-crossover", "guided-long")
 RULES = ("rule-of-thumb", "checklist", "shortest-waits", "halved-waits")
 
 Row = dict[str, object]
@@ -29,7 +31,7 @@ Row = dict[str, object]
 
 def run_rival(name: str, method: str, seed: int) -> list[Row]:
     problem = hms.Benchmark(name, seed, trials=None)
-    *_, (_, best) = RIVALS[method](problem, seed, problem.budget)
+    best = optimize(problem, RIVALS[method], seed)
     run = {"problem": name, "method": method, "seed": seed, "trials": problem.budget}
     return [{**run, **problem.answer(best)._asdict()}]
 
@@ -41,7 +43,7 @@ def run_own(name: str, method: str, repetitions: int) -> list[Row]:
     command += ["--algorithm", algorithm, "--repetitions", str(repetitions)]
     command += [f"--without={part}" for part in parts]
     if method.endswith("-long"):
-        command += ["--trials", str(LONG_TRIALS)]
+        command += ["--trials", str(LONG * hms.Benchmark(name, trials=None).budget)]
     rows: list[Row] = json.loads(subprocess.check_output(command))["rows"]
     return [{**row, "method": method} for row in rows]
 
@@ -55,8 +57,8 @@ def shortened(row: Row) -> Row:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("runs", type=Path, help="the CSV file")
-    parser.add_argument("--problems", nargs="+", default=hms.Benchmark.problems())
-    parser.add_argument("--methods", nargs="+", default=["guided", *RIVALS, *RULES])
+    parser.add_argument("--problems", nargs="+", default=UNSEEN)
+    parser.add_argument("--methods", nargs="+", default=[*SEARCHES, *RIVALS, *RULES])
     parser.add_argument("--repetitions", type=int, default=3)
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     options = parser.parse_args()
@@ -71,11 +73,13 @@ def main() -> None:
         futures = []
         for name in options.problems:
             for method in options.methods:
-                missing = [seed for seed in seeds if (name, method, seed) not in known]
+                # Rules and long searches run one seed.
+                own = seeds[:1] if method in RULES or method.endswith("-long") else seeds
+                missing = [seed for seed in own if (name, method, seed) not in known]
                 if method in RIVALS:
                     futures += [pool.submit(run_rival, name, method, seed) for seed in missing]
                 elif missing:
-                    futures.append(pool.submit(run_own, name, method, len(seeds)))
+                    futures.append(pool.submit(run_own, name, method, len(own)))
         for future in futures:
             for row in future.result():
                 if (row["problem"], row["method"], row["seed"]) not in known:

@@ -1,4 +1,5 @@
-"""Writes an imported problem of the search benchmark: generated traces and settings, imported.
+"""Draws a problem of the search benchmark: a scenario for HMS's own stack, or generated traces and
+settings, imported.
 
     python benchmark_problems.py HMS NAME FOLDER
 
@@ -8,6 +9,7 @@ version of the problem.
 
 from __future__ import annotations
 
+import itertools
 import json
 import random
 import subprocess
@@ -103,11 +105,63 @@ SYSTEMS = {
     "mesh-medium-v1": System(4, 5, istio),
     "nginx-v1": System(5, 3, nginx),
     "envoy-v1": System(6, 4, envoy),
+    "mesh-9-v1": System(9, 4, istio),
+    "haproxy-10-v1": System(10, 4, haproxy),
+    "nginx-11-v1": System(11, 4, nginx),
+    "envoy-12-v1": System(12, 3, envoy),
 }
+#: The problems on HMS's own stack, each with its number and its objective.
+STACKS = {"stack-7-v1": (7, "error_rate"), "stack-8-v1": (8, "time_to_restore")}
+
+
+def fault(kind: str, every: int, lasts: str, target: str) -> list[str]:
+    period = f'{{ kind = "uniform", low = "{every}s", high = "{2 * every}s" }}'
+    keys = [f'kind = "{kind}"', f"every = {period}", 'until = "17s"', f"for = {lasts}"]
+    return ["", "[[fault]]", *keys, f"target = {{ {target} }}"]
+
+
+def on_own_stack(name: str) -> dict[str, str]:
+    """A chain of services with faults that last, which need a cure, and one that passes by itself."""
+    number, objective = STACKS[name]
+    rng = random.Random(number)
+    services = ["web", "api", "store"][: rng.randint(2, 3)]
+    lines = [f"# Drawn by {Path(__file__).name}. All times are assumed.", "version = 1"]
+    lines += [f'name = "{name}"', f'stack = "{name}.stack.toml"', f'objectives = ["{objective}"]']
+    lines.append('run = { duration = "24s", warmup = "2s", running = true }')
+    lines.append(f"cluster = {{ nodes = {rng.randint(3, 4)}, zones = {rng.randint(1, 3)} }}")
+    latency = f'{{ kind = "lognormal", median = "{rng.choice([1, 2, 5])}ms", sigma = 0.6 }}'
+    lines.append(f"network = {{ latency = {latency}, loss = {rng.choice([0.0, 0.002, 0.005])} }}")
+
+    for service, callee in itertools.zip_longest(services, services[1:]):
+        lines += ["", "[[service]]", f'name = "{service}"']
+        lines.append(f'startup = "{rng.randrange(500, 3_500, 250)}ms"')
+        lines += [f'call = [{{ service = "{callee}" }}]'] if callee else []
+    lines += ["", "[[load]]", 'name = "users"', 'service = "web"']
+    lines += [f'arrivals = "{rng.randint(6, 10)}/s"', f'timeout = "{rng.randrange(200, 550, 50)}ms"']
+    lines.append(f"retries = {rng.randint(0, 2)}")
+
+    host = "random_nodes = 1"
+    short = f'{{ kind = "uniform", low = "300ms", high = "{rng.randrange(700, 1_300, 100)}ms" }}'
+    lines += fault("crash", rng.randint(7, 10), f'"{rng.randint(7, 14)}s"', host)
+    lines += fault("hang", rng.randint(7, 10), '"20s"', f'service = "{rng.choice(services)}"')
+    kind, target = rng.choice([("pause", host), ("hang", f'service = "{rng.choice(services)}"')])
+    lines += fault(kind, rng.randint(4, 7), short, target)
+
+    stack = ["version = 1", 'extends = "default"']
+    stack.append(f'supervisor.probe_every = "{rng.choice([250, 500, 1_000])}ms"')
+    stack.append(f'supervisor.backoff = "{rng.choice([100, 250, 500])}ms"')
+    stack.append(f'placement.patience = "{rng.choice([1, 2])}s"')
+    files = {f"{name}.toml": lines, f"{name}.stack.toml": stack}
+    return {file: "\n".join(text) + "\n" for file, text in files.items()}
 
 
 def main() -> None:
     hms, name, out = sys.argv[1:]
+    if name in STACKS:
+        for file, text in on_own_stack(name).items():
+            (Path(out) / file).write_text(text)
+        return
+
     system = SYSTEMS[name]
     rng = random.Random(system.number)
     services = shops.call_tree(rng, "", system.services)

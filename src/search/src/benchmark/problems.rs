@@ -33,8 +33,8 @@ macro_rules! problem {
     };
 }
 
-/// The problems of the benchmark. The search was developed on the first six, and not on the others.
-pub static PROBLEMS: [Problem; 12] = [
+/// The problems of the benchmark. The search was developed on the first twelve, and not on the others.
+pub static PROBLEMS: [Problem; 18] = [
     problem!("stalls", "v2"),
     problem!("gossip", "v2", "swim", "supervisor", "placement"),
     problem!("calls", "v2"),
@@ -47,6 +47,12 @@ pub static PROBLEMS: [Problem; 12] = [
     problem!("mesh-medium", "v1"),
     problem!("nginx", "v1"),
     problem!("envoy", "v1"),
+    problem!("stack-7", "v1"),
+    problem!("stack-8", "v1"),
+    problem!("mesh-9", "v1"),
+    problem!("haproxy-10", "v1"),
+    problem!("nginx-11", "v1"),
+    problem!("envoy-12", "v1"),
 ];
 
 /// Earlier versions, which run only if they are named. Their clusters are still starting when the
