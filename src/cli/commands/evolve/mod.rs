@@ -109,7 +109,7 @@ pub(crate) struct Arguments {
     /// Trial budget of a scenario's search.
     ///
     /// The trials that stress, choose and confirm its winner do not count. Default: 2000 with
-    /// episodes, otherwise 800 to 2400, by the number of settings.
+    /// episodes, otherwise 700 to 2400, by the number of settings.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     trials: Option<u64>,
     /// Runs every trial at full size and to its end. By default, a system with hundreds of requests a

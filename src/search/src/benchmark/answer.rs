@@ -15,6 +15,7 @@ use crate::rating::trials::{Hazards, Trials};
 use crate::rating::{rate, rate_one};
 use crate::stages::choice::choose_among;
 use crate::stages::evolve::race::Track;
+use crate::stages::evolve::repair::Mending;
 use crate::stages::{Run, Surroundings};
 
 /// What follows the generations, or the trials of another method.
@@ -98,7 +99,7 @@ impl Testbed {
 
         // The choice would drop a candidate that fails in a hazard, where this has it repaired.
         trials.replace_hazards(self.hazards.clone());
-        search.adopt_whole(trials, &rated.changes)?;
+        search.adopt_whole(trials, &rated.changes, Mending::AnyStep)?;
         run.guard = self.guard.clone();
         Ok(run)
     }

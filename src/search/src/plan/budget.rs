@@ -46,6 +46,10 @@ const REVIEW_TRIALS_PER_SERVICE: usize = 80;
 /// candidate that repeats most of an earlier one's trials takes less, so more of them fit.
 const GATE_ROUNDS_MAX: u64 = 6;
 const GATE_ROUNDS_SCALED: u64 = 3;
+/// The gate's early look at the leader may take as much as so many: its repair meets the most hazards.
+const EARLY_GATE_ROUNDS: u64 = 4;
+/// Polishing may take so many times the trials of the generations.
+const POLISH_TIMES: u64 = 3;
 /// The last generation ends after `--trials`. It may run so many candidates on all cases.
 const LAST_GENERATION_MEMBERS: u64 = 12;
 /// The share of a stage whose trials depend on the winner, as a multiple of the usual ones.
@@ -88,11 +92,11 @@ impl SearchPlan {
         self.shares.map(|shares| shares[..=last as usize].iter().sum())
     }
 
-    /// The trials for polishing the leader, beside those that the generations leave. A large system
-    /// has only the latter, since its time goes to the verdict.
+    /// The most trials for polishing the leader, beside those that the generations leave. A large
+    /// system has only the latter, since its time goes to the verdict.
     pub(crate) fn polish_trials(&self) -> u64 {
         let has_own = self.stages.contains(&Stage::Polish) && !self.sizes.are_scaled();
-        if has_own { 3 * self.search_trials / 2 } else { 0 }
+        if has_own { POLISH_TIMES * self.search_trials } else { 0 }
     }
 
     /// The plan with a share of the trials for each stage.
@@ -106,7 +110,10 @@ impl SearchPlan {
             Share::Generations => {
                 let last_generation = LAST_GENERATION_MEMBERS * seeds.search_max as u64;
                 let early_gate = if self.method.gates_early { self.gate_round() } else { 0 };
-                self.search_trials + self.polish_trials() + last_generation + LEEWAY * early_gate
+                self.search_trials
+                    + self.polish_trials()
+                    + last_generation
+                    + EARLY_GATE_ROUNDS * early_gate
             }
             Share::Gate if self.sizes.are_scaled() => GATE_ROUNDS_SCALED * self.gate_round(),
             Share::Gate => GATE_ROUNDS_MAX * self.gate_round() + self.polish_trials(),
@@ -131,7 +138,7 @@ impl SearchPlan {
         match share {
             Share::Generations => {
                 let early_gate = if self.method.gates_early { screened + tested } else { 0 };
-                [self.search_trials + self.polish_trials() + early_gate, 0, 0]
+                [self.search_trials + self.polish_trials() / LEEWAY + early_gate, 0, 0]
             }
             Share::Choice => [0, self.choice_trials(), 0],
             // The baseline's side of the checks is known from then on.

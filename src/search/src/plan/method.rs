@@ -12,7 +12,7 @@ use crate::genes::rules::Rule;
 use crate::plan::tolerance::Tolerance;
 
 /// Search trials for each fault with which the leader is attacked, and the fewest and most faults.
-const TRIALS_PER_ATTACK: u64 = 12;
+const TRIALS_PER_ATTACK: u64 = 11;
 const ATTACK_MIN: u64 = 8;
 const ATTACK_MAX: u64 = 120;
 /// Faults that an attack tries at a time.

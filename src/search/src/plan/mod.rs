@@ -48,8 +48,8 @@ pub(crate) const KNEE: &str = "knee";
 /// folder keeps its result.
 pub(crate) const METHOD: u32 = 11;
 /// The default number of search trials for each gene, and the least and most in all.
-const TRIALS_PER_GENE: u64 = 8;
-const TRIALS_MIN: u64 = 800;
+const TRIALS_PER_GENE: u64 = 7;
+const TRIALS_MIN: u64 = 700;
 const TRIALS_MAX: u64 = 2_400;
 /// The default number of search trials if each trial is one episode.
 const EPISODE_TRIALS: u64 = 2_000;

@@ -8,6 +8,7 @@
 use std::collections::BTreeSet;
 
 use hms_evolve::Rng;
+use hms_machine::ServiceId;
 use hms_machine::sort::SharedSort;
 use hms_scenario::model::EpisodeKind;
 use hms_study::outcomes::{
@@ -22,7 +23,10 @@ use crate::rating::screening::{FaultRise, Stall};
 use crate::rating::trials::Trials;
 use crate::stress::counter_cases::{SERVICES_MAX, at_level, counter_cases};
 use crate::stress::exploration::Exploration;
-use crate::stress::faults::{Fault, FaultSpace, Faults, Site, with_fault};
+use crate::stress::faults::{Fault, FaultSpace, Faults, LEVELS, Site, with_fault};
+
+/// The length of a surge beside late health checks. A longer one adds requests that no restart fails.
+const SURGE_LEVEL: u8 = LEVELS / 4;
 
 /// The winner against the baseline under faults that the scenario does not have.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -183,7 +187,8 @@ pub(crate) fn find_weaknesses(
     }
 
     // Chance seldom draws the worst length of a stall, or the worst second fault.
-    let pairs = with_fewer_replicas(space, &counter_cases, &tried);
+    let mut pairs = with_fewer_replicas(space, &counter_cases, &tried);
+    pairs.extend(with_late_checks(space, &counter_cases));
     // In a family each seed is another system, and only some of them lack the spare replica.
     let mut aimed = match trials.criteria().family {
         Some(_) => trials.look_closer(candidate, &pairs)?,
@@ -217,6 +222,25 @@ fn worst_stalls<'r>(rises: impl Iterator<Item = &'r FaultRise>) -> Vec<Stall> {
     let stalls = worst.into_iter().filter_map(|rise| Stall::among(&rise.faults));
     let mut seen = BTreeSet::new();
     stalls.filter(|stall| seen.insert(stall.site)).take(SUSPECTS).collect()
+}
+
+/// Late health checks cost little while the restarts that they cause are short and meet few requests.
+/// So each that is a counter-case is paired with a short surge, and with a hang of the same
+/// service that ends just when a new replica would be ready.
+fn with_late_checks(space: &FaultSpace, counter_cases: &[Fault]) -> Vec<Faults> {
+    let scenario = space.original.stated_scenario();
+    let surge = space.sites.iter().find(|site| site.kind == EpisodeKind::Surge);
+    let surge = surge.map(|site| Fault { duration: SURGE_LEVEL, ..Fault::full(*site) });
+
+    let mut pairs = Vec::new();
+    for late in counter_cases.iter().filter(|fault| fault.site.kind == EpisodeKind::SlowCheck) {
+        let site = Site { kind: EpisodeKind::Hang, ..late.site };
+        let startup = scenario.slow_startup(ServiceId::from_index(site.at));
+        let hang = space.sites.contains(&site).then(|| space.lasting(site, startup));
+        let others = surge.into_iter().chain(hang);
+        pairs.extend(others.map(|other| with_fault(vec![*late], other)));
+    }
+    pairs
 }
 
 /// Spare replicas hide a needless restart or ejection. So the loss of a replica is paired with each

@@ -80,8 +80,11 @@ impl Run<'_> {
         let has_converged = end == Some(SearchEnd::Converged);
         if *is_gate_due && (has_converged || (end.is_none() && self.is_ripe_for_gate())) {
             *is_gate_due = false;
-            if self.has_room_for_gate(Share::Generations, 1) && self.guard_leader()? {
-                return Ok(None);
+            if self.has_room_for_gate(Share::Generations, 1) {
+                self.search.simplify_leader(&mut self.trials)?;
+                if self.guard_leader()? {
+                    return Ok(None);
+                }
             }
         }
         Ok(end)

@@ -83,7 +83,7 @@ impl Run<'_> {
             if guilty.is_some() && search.has_bred() {
                 search.run_generation(trials)?;
             }
-            search.polish(trials, budget, guilty)
+            search.polish(trials, guilty)
         })?;
 
         self.polishing = Polishing {
@@ -92,7 +92,7 @@ impl Run<'_> {
             is_outdated: false,
             has_ended: end.is_some(),
         };
-        if end.is_none() && allowance.until.is_some_and(|until| Instant::now() >= until) {
+        if allowance.until.is_some_and(|until| Instant::now() >= until) {
             self.effort.ended = SearchEnd::Time;
         }
         self.search.close_generation(&self.trials);

@@ -55,7 +55,7 @@ use crate::rating::{Obstacle, Rated, rate, rate_one};
 /// The seeds that a generation without a new leader adds.
 const SEEDS_ADDED: usize = 2;
 /// The search has converged after this many trials without a new leader.
-const PATIENCE: u64 = 300;
+const PATIENCE: u64 = 200;
 /// With less than this share of the baseline's loss, little is left to gain. The search then waits
 /// half as long.
 const NEARLY_PERFECT: f64 = 0.02;

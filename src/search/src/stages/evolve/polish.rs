@@ -1,14 +1,14 @@
 //! Polishing: a local search that takes single steps from the best candidate until none gains.
 //!
 //! The remedies take turns. The steps of one race against the best candidate, and each that wins
-//! replaces it. Then all remedies get another turn. A step that would win but is not feasible is
-//! repaired, as in a generation.
+//! replaces it. Unless that changes little, all remedies get another turn. A repair takes many trials, so the steps that would
+//! win but are not feasible wait for it until no other gains.
 //!
 //! **Contract.** A step has to gain more than its price and the noise. The burden of proof is on a
 //! change, so a smaller candidate only has to score as high, and a milder one needs no price. The
 //! score never falls, and polishing can stop after any step.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use hms_evolve::algorithms::mixing::Remedies;
 use hms_machine::Seed;
@@ -19,23 +19,39 @@ use super::Search;
 use super::race::{CASES_GROWTH, LEAD_MIN, OPTIMISM, Track, noise};
 use super::repair::Mending;
 use crate::genes::space::Changes;
+use crate::plan::budget::FINALISTS;
 use crate::plan::conditions::Condition;
 use crate::plan::seeds::Sample;
+use crate::rating::scoring::REMEDY_PRICE;
 use crate::rating::trials::{BASELINE, Trials};
 use crate::rating::{Rated, rate_one};
 
-/// The population gets one search seed for so many trials that polishing may take. The more steps
+/// The population gets one search seed for so many trials of the generations. The more steps
 /// are tried, the more seeds it takes to keep out the lucky ones.
-const TRIALS_PER_SEED: u64 = 40;
-/// The budget is to last for so many turns of each remedy.
-const PASSES: usize = 3;
+const TRIALS_PER_SEED: usize = 20;
+/// All remedies get another turn once the gain has moved by this share of the baseline's loss.
+const SHIFT_MIN: f64 = 2.0 * REMEDY_PRICE;
 /// A candidate with more changes first loses them in halves, quarters and so on.
 const CHANGES_FEW: usize = 10;
 
+/// The best step of some remedies that is ahead, but is not feasible. It has one repair at most, and
+/// is `None` from then on.
+struct Blocked {
+    origin: Changes,
+    step: Changes,
+    lead: f64,
+}
+
 /// Whose steps are taken.
 enum Subject<'s> {
-    /// The leader of the population, in all directions. Each step runs at least so many cases.
-    Leader { first_cases: usize },
+    /// The leader of the population, in all directions.
+    Leader {
+        /// Each step runs at least so many cases.
+        first_cases: usize,
+        blocked: BTreeMap<BTreeSet<usize>, Option<Blocked>>,
+        /// The remedies whose steps have changed no run.
+        idle: BTreeSet<usize>,
+    },
     /// Another candidate, only towards fewer and milder changes. It has to keep the limits no worse
     /// than before, on these seeds of the other conditions too.
     Finalist { best: &'s mut Rated, others: &'s [Seed] },
@@ -43,14 +59,15 @@ enum Subject<'s> {
 
 impl Search<'_> {
     /// Polishes the leader until no step gains. The turns up to each new one count as a generation.
-    /// `budget` is about how many trials that may take; after a rejection, it begins with the `guilty` changes.
+    /// After a rejection, it begins with the `guilty` changes.
     pub(crate) fn polish(
         &mut self,
         trials: &mut Trials<'_>,
-        budget: u64,
         guilty: Option<&Changes>,
     ) -> Result<(), Stopped> {
-        self.use_seeds(trials, (budget / TRIALS_PER_SEED) as usize)?;
+        let budget = self.plan.search_trials as usize;
+        self.population.truncate(FINALISTS);
+        self.use_seeds(trials, budget / TRIALS_PER_SEED)?;
 
         // Prices are shares of the baseline's loss, which more seeds tell better.
         if let Ok(unit) = trials.mean(BASELINE, (Condition::Scenario, self.active_seeds())) {
@@ -58,11 +75,6 @@ impl Search<'_> {
             self.rate_population(trials).inspect_err(|_| self.scoring.unit = before)?;
         }
         self.update_blame(trials);
-
-        // What the generations could not repair gets one more chance, with all steps.
-        if guilty.is_none() {
-            self.past_violations.clear();
-        }
 
         let leader = self.leader();
         let gifts = self.donors.for_leader(&self.remedies, leader);
@@ -76,13 +88,15 @@ impl Search<'_> {
         let order = genes.map(|gene| self.remedies.remedy_of(*gene)).chain(others);
         let order = order.filter(|remedy| seen.insert(*remedy)).collect();
 
-        // A step may gain in a few cases only, so it runs as many as the budget allows.
+        // A step may gain in a few cases only, so all steps together begin with as many trials as
+        // the generations had.
         let count = |remedy| self.remedies.steps(leader, remedy, &gifts).len();
         let steps: usize = (0..self.remedies.count()).map(count).sum();
         let fewest = self.plan.settings.first_seeds() as usize;
-        let first_cases =
-            (budget as usize / (PASSES * steps).max(1)).clamp(fewest, CASES_GROWTH * fewest);
-        self.take_turns(trials, &self.track(), &mut Subject::Leader { first_cases }, order)
+        let first_cases = (budget / steps.max(1)).clamp(fewest, CASES_GROWTH * fewest);
+        let subject =
+            &mut Subject::Leader { first_cases, blocked: BTreeMap::new(), idle: BTreeSet::new() };
+        self.take_turns(trials, &self.track(), subject, order)
     }
 
     /// Takes only the steps from a candidate that remove or soften a change, on other seeds than
@@ -103,6 +117,18 @@ impl Search<'_> {
         let subject = &mut Subject::Finalist { best, others };
         self.remove_in_halves(trials, track, subject)?;
         self.take_turns(trials, track, subject, order)
+    }
+
+    /// Simplifies the leader, so that the gate and its repairs meet no needless change.
+    pub(crate) fn simplify_leader(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
+        let mut simplest = self.population[0].clone();
+        let parent = self.positions[&simplest.changes] as u64;
+        self.simplify(trials, &self.track(), self.other_seeds(), &mut simplest)?;
+
+        self.remember(simplest.changes.clone(), [Some(parent), None], "polish");
+        self.crown(simplest);
+        self.share_population();
+        Ok(())
     }
 
     fn best<'s>(&'s self, subject: &'s Subject<'_>) -> &'s Rated {
@@ -145,36 +171,118 @@ impl Search<'_> {
         order: Vec<usize>,
     ) -> Result<(), Stopped> {
         let mut open = VecDeque::from(order.clone());
-        while let Some(remedy) = open.pop_front() {
+        let mut gain_at_last_turns = self.best(subject).gain;
+        loop {
             let before = self.best(subject).clone();
-            let steps = match subject {
-                Subject::Finalist { .. } => self.remedies.simpler(&before.changes, remedy),
-                Subject::Leader { .. } => {
-                    self.update_blame(trials);
-                    let gifts = self.donors.for_leader(&self.remedies, &before.changes);
-                    self.remedies.steps(&before.changes, remedy, &gifts)
-                }
-            };
-            self.take_steps(trials, track, subject, steps)?;
+            let remedy = open.pop_front();
+            match remedy {
+                Some(remedy) => self.take_turn(trials, track, subject, remedy)?,
+                None if self.repair_next(trials, subject)? => {}
+                None => return Ok(()),
+            }
 
             let after = self.best(subject);
             if after.changes == before.changes {
                 continue;
             }
 
-            // A step that has changed no run gives the other remedies nothing new to meet.
-            if after.gain == before.gain {
-                open.push_front(remedy);
-            } else {
+            // Small steps give the other remedies nothing new to meet, until they add up.
+            if (after.gain - gain_at_last_turns).abs() >= SHIFT_MIN {
+                gain_at_last_turns = after.gain;
                 let closed = order.iter().filter(|other| !open.contains(other));
                 open.extend(closed.collect::<Vec<_>>());
+            } else if let Some(remedy) = remedy {
+                open.push_front(remedy);
             }
             if matches!(subject, Subject::Leader { .. }) {
                 self.share_population();
                 self.record_step(trials);
             }
         }
-        Ok(())
+    }
+
+    fn take_turn(
+        &mut self,
+        trials: &mut Trials<'_>,
+        track: &Track<'_>,
+        subject: &mut Subject<'_>,
+        remedy: usize,
+    ) -> Result<(), Stopped> {
+        let steps = match subject {
+            Subject::Finalist { best, .. } => self.remedies.simpler(&best.changes, remedy),
+            Subject::Leader { idle, .. } if idle.contains(&remedy) => return Ok(()),
+            Subject::Leader { .. } => {
+                self.update_blame(trials);
+                let gifts = self.donors.for_leader(&self.remedies, self.leader());
+                self.remedies.steps(self.leader(), remedy, &gifts)
+            }
+        };
+
+        // With stated faults all cases are alike, so a few show that a new remedy does nothing at all.
+        let is_new = self.remedies.part(&self.best(subject).changes, remedy).is_empty();
+        if is_new
+            && self.space.scenario.episodes.is_none()
+            && !self.acting_remedies().contains(&remedy)
+        {
+            let was_tried = self.effects.keys().any(|(tried, _)| *tried == remedy);
+            let fewest = if was_tried { 1 } else { self.plan.settings.first_seeds() as usize };
+            let ahead =
+                self.ahead_after(trials, track, subject, steps.clone(), &[(fewest, 0.0)])?;
+            if let Subject::Leader { idle, .. } = subject
+                && ahead.is_empty()
+                && !self.acting_remedies().contains(&remedy)
+            {
+                idle.insert(remedy);
+                return Ok(());
+            }
+        }
+        self.take_steps(trials, track, subject, steps)
+    }
+
+    /// Keeps a step from the leader for a later repair, unless its remedies have a better one.
+    fn put_off(&self, subject: &mut Subject<'_>, step: &Changes, lead: f64) {
+        let Subject::Leader { blocked, .. } = subject else { return };
+        let new = || Blocked { origin: self.leader().clone(), step: step.clone(), lead };
+        let remedies = self.remedies.differing(step, self.leader());
+        if let Some(known) = blocked.entry(remedies).or_insert_with(|| Some(new()))
+            && known.lead < lead
+        {
+            *known = new();
+        }
+    }
+
+    /// Repairs the blocked step with the greatest lead, if it still has one. Returns whether
+    /// polishing goes on. These repairs are no single steps, so it ends well if they have no room.
+    fn repair_next(
+        &mut self,
+        trials: &mut Trials<'_>,
+        subject: &mut Subject<'_>,
+    ) -> Result<bool, Stopped> {
+        let Subject::Leader { blocked, .. } = subject else { return Ok(false) };
+        let lead = |slot: &Option<Blocked>| slot.as_ref().map_or(f64::MIN, |blocked| blocked.lead);
+        let next =
+            blocked.values_mut().max_by(|first, second| lead(first).total_cmp(&lead(second)));
+        let Some(Blocked { origin, step, .. }) = next.and_then(Option::take) else {
+            return Ok(false);
+        };
+
+        let leader = self.population[0].clone();
+        let step = rebased(&step, &origin, &leader.changes);
+        let Some(step) = step.filter(|step| self.space.is_valid(step)) else { return Ok(true) };
+        let end = trials.if_there_is_room(|trials| {
+            let all_cases = Sample::new(self.active_seeds(), &[]);
+            let rated = rate_one(trials, &self.scoring, &step, all_cases)?;
+            self.remember(
+                step.clone(),
+                [Some(self.positions[&leader.changes] as u64), None],
+                "polish",
+            );
+            if rated.score < leader.score + REMEDY_PRICE {
+                return Ok(());
+            }
+            self.adopt_whole(trials, &step, Mending::SoftenOrDrop)
+        })?;
+        Ok(end.is_some() || *self.leader() != leader.changes)
     }
 
     /// Races some steps from the best candidate. Those that are ahead after the first rounds go on
@@ -189,7 +297,7 @@ impl Search<'_> {
         let origin = self.best(subject).changes.clone();
         let fewest = self.plan.settings.first_seeds() as usize;
         let first = match subject {
-            Subject::Leader { first_cases } => *first_cases,
+            Subject::Leader { first_cases, .. } => *first_cases,
             Subject::Finalist { .. } => fewest,
         };
         let rounds = [first, (CASES_GROWTH * fewest).max(2 * first)].into_iter().zip(OPTIMISM);
@@ -211,7 +319,7 @@ impl Search<'_> {
         &mut self,
         trials: &mut Trials<'_>,
         track: &Track<'_>,
-        subject: &Subject<'_>,
+        subject: &mut Subject<'_>,
         mut steps: Vec<Changes>,
         rounds: &[(usize, f64)],
     ) -> Result<Vec<Changes>, Stopped> {
@@ -248,6 +356,8 @@ impl Search<'_> {
             for entrant in std::mem::take(&mut entrants) {
                 if self.avoids_past_violations(trials, &entrant)? {
                     entrants.push(entrant);
+                } else {
+                    self.put_off(subject, &entrant.child, entrant.lead);
                 }
             }
         }
@@ -286,13 +396,14 @@ impl Search<'_> {
                 }
             }
             Subject::Leader { .. } => {
-                let gains = rated.score > self.population[0].score;
                 let rated = rate_one(trials, &track.scoring, step, self.full_sample())?;
                 self.note_obstacle(&rated);
                 if rated.is_feasible() {
                     self.crown(rated);
-                } else if gains {
-                    self.repair(trials, rated, Mending::AnyStep)?;
+                } else if let Some(hurdle) = self.hurdle_of(trials, &rated)? {
+                    let remedies = self.remedies.differing(step, self.leader()).into_iter();
+                    self.past_violations.extend(remedies.map(|remedy| (remedy, hurdle.clone())));
+                    self.put_off(subject, step, rated.score - self.population[0].score);
                 }
             }
         }

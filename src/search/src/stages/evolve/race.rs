@@ -81,7 +81,7 @@ pub(super) struct Entrant {
     /// What it has to gain: the price of its added size, or more.
     pub(super) price: f64,
     /// An optimistic estimate of how much higher than its rival the child scores over all cases.
-    lead: f64,
+    pub(super) lead: f64,
 }
 
 impl Entrant {

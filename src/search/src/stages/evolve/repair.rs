@@ -1,6 +1,6 @@
 //! Repairs a candidate that gains, but is not feasible. The guilty remedy moves to its nearest safe
-//! values, keeps fewer services, gets a longer wait beside it, or goes. Outside the generations, every
-//! single step of polishing is a repair too.
+//! values, keeps fewer services, gets a longer wait beside it, or goes. After a rejection, every single
+//! step of polishing is a repair too.
 
 use std::collections::BTreeSet;
 
@@ -30,35 +30,25 @@ pub(super) enum Hurdle {
 }
 
 impl Hurdle {
-    /// By how much a candidate fails here; 0 if it passes.
-    pub(super) fn violation(
-        &self,
-        trials: &mut Trials<'_>,
-        changes: &Changes,
-    ) -> Result<f64, Stopped> {
-        match self {
-            Hurdle::Hazards(positions) => {
-                positions.iter().map(|at| trials.excess_in_hazard(changes, *at)).sum()
-            }
-            Hurdle::Limits(condition, seeds) => trials.violation(changes, (*condition, seeds)),
-        }
-    }
-
-    /// Whether the violation is 0. That takes fewer trials, since one failed hazard settles it.
+    /// Whether a candidate passes here. One failed hazard settles it.
     pub(super) fn is_passed(
         &self,
         trials: &mut Trials<'_>,
         changes: &Changes,
     ) -> Result<bool, Stopped> {
-        let Hurdle::Hazards(positions) = self else {
-            return Ok(self.violation(trials, changes)? == 0.0);
-        };
-        for position in positions {
-            if trials.excess_in_hazard(changes, *position)? > 0.0 {
-                return Ok(false);
+        match self {
+            Hurdle::Limits(condition, seeds) => {
+                Ok(trials.violation(changes, (*condition, seeds))? == 0.0)
+            }
+            Hurdle::Hazards(positions) => {
+                for position in positions {
+                    if trials.excess_in_hazard(changes, *position)? > 0.0 {
+                        return Ok(false);
+                    }
+                }
+                Ok(true)
             }
         }
-        Ok(true)
     }
 
     /// The kinds of the stalls among the hurdle's hazards.
@@ -77,7 +67,7 @@ impl Hurdle {
 pub(crate) enum Mending {
     SoftenOrDrop,
     /// Another remedy may make it safe, as least connections does for a replica that hangs and is no
-    /// longer ejected. That takes too many trials for each child of a generation.
+    /// longer ejected. That takes too many trials for each child or step that is blocked.
     AnyStep,
     /// Only parts of the rejected candidate stay in the population, and one that has `passed` the
     /// gate. That ends with the baseline at the latest.
@@ -102,6 +92,7 @@ impl Search<'_> {
         &mut self,
         trials: &mut Trials<'_>,
         changes: &Changes,
+        mending: Mending,
     ) -> Result<(), Stopped> {
         self.update_blame(trials);
         self.remember(changes.clone(), [Some(0), None], "reuse");
@@ -111,7 +102,7 @@ impl Search<'_> {
         if rated.is_feasible() {
             self.select_population(vec![rated]);
         } else {
-            self.repair(trials, rated, Mending::AnyStep)?;
+            self.repair(trials, rated, mending)?;
         }
         Ok(())
     }
@@ -207,7 +198,7 @@ impl Search<'_> {
 
     /// The cases in which a candidate violates a constraint; `None` if it is feasible, or if one of
     /// its trials has no result.
-    fn hurdle_of(
+    pub(super) fn hurdle_of(
         &self,
         trials: &mut Trials<'_>,
         blocked: &Rated,
@@ -238,9 +229,7 @@ impl Search<'_> {
     }
 
     /// The candidates near a blocked one that pass a hurdle, and the guilty remedies.
-    ///
-    /// A remedy is guilty if the candidate passes without it. If there is no such remedy, the most
-    /// harmful one goes, and the others are tried again. Each guilty one then returns in a safe form.
+    /// Those are the ones that a safe part lacks. Each then returns in a safe form.
     fn repairs_of(
         &self,
         trials: &mut Trials<'_>,
@@ -248,21 +237,7 @@ impl Search<'_> {
         hurdle: &Hurdle,
         mending: Mending,
     ) -> Result<(Vec<Changes>, BTreeSet<usize>), Stopped> {
-        let mut current = blocked.clone();
-        let mut safe_parts = Vec::new();
-        while safe_parts.is_empty() && !current.is_empty() {
-            let mut ablations = Vec::new();
-            for remedy in self.suspects(&current) {
-                let rest = self.space.valid_part(&self.remedies.without(&current, remedy));
-                ablations.push((hurdle.violation(trials, &rest)?, rest));
-            }
-            ablations.shared_sort_by(|(first, _), (second, _)| first.total_cmp(second));
-
-            current.clone_from(&ablations[0].1);
-            ablations.retain(|(violation, _)| *violation == 0.0);
-            safe_parts.extend(ablations.into_iter().map(|(_, rest)| rest));
-        }
-
+        let safe_parts = self.safe_parts(trials, blocked, hurdle)?;
         let mut guilty = BTreeSet::new();
         let mut repairs = safe_parts.clone();
         for safe in &safe_parts {
@@ -274,7 +249,7 @@ impl Search<'_> {
 
         // Several short waits add up under a stall, so a guilty one may stay bolder without the others.
         let stalls = hurdle.stalls(trials);
-        let mut ways = self.remedies.safeguards(blocked, &stalls);
+        let mut ways = Vec::new();
         let mut origins = BTreeSet::new();
         for safe in &safe_parts {
             let bases = BTreeSet::from([safe.clone(), self.remedies.unexposed(safe, &stalls)]);
@@ -288,10 +263,13 @@ impl Search<'_> {
             }
         }
 
+        // With several guilty remedies, a change of another one is tried beside each of them alone.
+        for origin in &origins | &BTreeSet::from([blocked.clone()]) {
+            ways.extend(self.remedies.safeguards(&origin, &stalls));
+        }
         self.first_that_pass(trials, ways, hurdle, &mut repairs)?;
 
-        // With several guilty remedies, the steps begin at the safe part with each of them. They are
-        // many, so they get no more trials than a candidate at the gate.
+        // All steps are many, so they get no more trials than a candidate at the gate.
         if mending == Mending::AnyStep {
             let steps = origins.iter().flat_map(|origin| self.steps_around(trials, origin, hurdle));
             let ways = steps.map(|step| vec![step]).collect();
@@ -302,6 +280,39 @@ impl Search<'_> {
             })?;
         }
         Ok((repairs, guilty))
+    }
+
+    /// A blocked candidate without each remedy that alone keeps it from passing. If there is none, its
+    /// remedies are put together again one by one, and each that fails is left out.
+    fn safe_parts(
+        &self,
+        trials: &mut Trials<'_>,
+        blocked: &Changes,
+        hurdle: &Hurdle,
+    ) -> Result<Vec<Changes>, Stopped> {
+        let suspects = self.suspects(blocked);
+        let mut safe_parts = Vec::new();
+        for remedy in &suspects {
+            let rest = self.space.valid_part(&self.remedies.without(blocked, *remedy));
+            if hurdle.is_passed(trials, &rest)? {
+                safe_parts.push(rest);
+            }
+        }
+        if !safe_parts.is_empty() {
+            return Ok(safe_parts);
+        }
+
+        let mut remedies = Vec::from_iter(self.remedies.differing(blocked, BASELINE));
+        remedies.shared_sort_by_key(|remedy| suspects.contains(remedy));
+        let mut safe = Changes::new();
+        for remedy in remedies {
+            let more = with(&safe, self.remedies.part(blocked, remedy));
+            let more = self.space.valid_part_beside(&more, &safe);
+            if hurdle.is_passed(trials, &more)? {
+                safe = more;
+            }
+        }
+        Ok(vec![safe])
     }
 
     /// Adds the first candidate of each way that passes a hurdle to the `repairs`. It must pass the

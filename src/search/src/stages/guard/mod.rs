@@ -31,7 +31,8 @@ const BOLDER_GAIN_MIN: f64 = 0.1;
 /// After this many rejections, remedies are only dropped. So the gate ends, at worst with the
 /// baseline.
 const REPAIRS_MAX: usize = 8;
-/// Repairs may add remedies while there is room for so many more candidates at the gate.
+/// The repairs of a polished winner may add remedies while there is room for so many more candidates
+/// at the gate.
 const ROUNDS_AFTER_ANY_STEP: u32 = 4;
 
 const NONE_HAS_PASSED: &str = "The budget of the checks for harm has ended before any candidate \
@@ -320,9 +321,10 @@ impl Run<'_> {
         // those.
         let has_room =
             |rounds| self.share != Share::Gate || self.has_room_for_gate(Share::Gate, rounds);
+        let is_polished = self.share == Share::Gate && self.plan.polish_trials() > 0;
         let mending = if !has_room(1) || self.guard.only_drops() {
             Mending::OnlyDrop
-        } else if has_room(ROUNDS_AFTER_ANY_STEP) && self.plan.polish_trials() > 0 {
+        } else if is_polished && has_room(ROUNDS_AFTER_ANY_STEP) {
             Mending::AnyStep
         } else {
             Mending::SoftenOrDrop
