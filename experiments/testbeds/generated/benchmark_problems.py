@@ -109,9 +109,13 @@ SYSTEMS = {
     "haproxy-10-v1": System(10, 4, haproxy),
     "nginx-11-v1": System(11, 4, nginx),
     "envoy-12-v1": System(12, 3, envoy),
+    "mesh-15-v1": System(15, 3, istio),
+    "haproxy-16-v1": System(16, 4, haproxy),
+    "nginx-17-v1": System(17, 3, nginx),
+    "envoy-18-v1": System(18, 4, envoy),
 }
 #: The problems on HMS's own stack, each with its number and its objective.
-STACKS = {"stack-7-v1": (7, "error_rate"), "stack-8-v1": (8, "time_to_restore")}
+STACKS = {"stack-7-v1": (7, "error_rate"), "stack-8-v1": (8, "time_to_restore"), "stack-13-v1": (13, "error_rate"), "stack-14-v1": (14, "time_to_restore")}
 
 
 def fault(kind: str, every: int, lasts: str, target: str) -> list[str]:

@@ -34,7 +34,7 @@ macro_rules! problem {
 }
 
 /// The problems of the benchmark. The search was developed on the first twelve, and not on the others.
-pub static PROBLEMS: [Problem; 18] = [
+pub static PROBLEMS: [Problem; 24] = [
     problem!("stalls", "v2"),
     problem!("gossip", "v2", "swim", "supervisor", "placement"),
     problem!("calls", "v2"),
@@ -53,6 +53,12 @@ pub static PROBLEMS: [Problem; 18] = [
     problem!("haproxy-10", "v1"),
     problem!("nginx-11", "v1"),
     problem!("envoy-12", "v1"),
+    problem!("stack-13", "v1"),
+    problem!("stack-14", "v1"),
+    problem!("mesh-15", "v1"),
+    problem!("haproxy-16", "v1"),
+    problem!("nginx-17", "v1"),
+    problem!("envoy-18", "v1"),
 ];
 
 /// Earlier versions, which run only if they are named. Their clusters are still starting when the
