@@ -145,7 +145,11 @@ impl Seeds {
             // On a scaled model, only the choice sees a larger size.
             validation = scale.max(if is_scaled { 2 } else { 1 }) * VALIDATION_EPISODES;
         }
-        let search_max = scale * settings.most_seeds() as usize;
+        let mut search_max = scale * settings.most_seeds() as usize;
+        if shape.has_episodes && !shape.is_campaign && !is_scaled {
+            // Polishing adds episodes, since one that is rare may hold much of the loss.
+            search_max *= 2;
+        }
 
         let held_out = scale * settings.held_out as usize;
         let others = Seeds::others_among(held_out, scale);

@@ -194,7 +194,9 @@ impl<'a> Search<'a> {
             StoppingRule::Halving => {}
         }
 
-        let first_cases = self.plan.settings.first_seeds() as usize;
+        // A repair has taken many trials to find, so it is not dropped after the fewest cases.
+        let growth = if origin.is_some() { CASES_GROWTH } else { 1 };
+        let first_cases = growth * self.plan.settings.first_seeds() as usize;
         let places = ONE_IN.map(|one_in| (self.plan.settings.population / one_in).max(PLACES_MIN));
         let rival = |child| origin.map_or_else(|| self.rival_of(child), |origin| &origin.changes);
         let pairs = children.iter().map(|child| [child.clone(), rival(child).clone()]).collect();
