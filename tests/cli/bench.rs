@@ -52,8 +52,8 @@ fn assert_as_stored(method: &str, problems: &[&str]) {
 #[test]
 #[ignore = "takes a minute"]
 fn the_stored_runs_of_the_search_benchmark_are_those_of_this_program() {
-    assert_as_stored("rule-of-thumb", &["stack-8-v1", "envoy-12-v1"]);
-    assert_as_stored("guided", &["stack-7-v1", "nginx-11-v1"]);
+    assert_as_stored("rule-of-thumb", &["stack-20-v1", "envoy-24-v1"]);
+    assert_as_stored("guided", &["stack-20-v1", "nginx-23-v1"]);
 }
 
 #[test]

@@ -13,7 +13,7 @@ from typing import NamedTuple
 import matplotlib
 from matplotlib.figure import Figure
 
-UNSEEN = ("stack-13-v1", "stack-14-v1", "mesh-15-v1", "haproxy-16-v1", "nginx-17-v1", "envoy-18-v1")
+UNSEEN = ("stack-19-v1", "stack-20-v1", "mesh-21-v1", "haproxy-22-v1", "nginx-23-v1", "envoy-24-v1")
 #: An answer is good if it has this share of the reference's gain.
 GOOD = 0.85
 #: Okabe and Ito's colors.

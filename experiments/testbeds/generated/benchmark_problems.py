@@ -113,9 +113,20 @@ SYSTEMS = {
     "haproxy-16-v1": System(16, 4, haproxy),
     "nginx-17-v1": System(17, 3, nginx),
     "envoy-18-v1": System(18, 4, envoy),
+    "mesh-21-v1": System(21, 3, istio),
+    "haproxy-22-v1": System(22, 3, haproxy),
+    "nginx-23-v1": System(23, 3, nginx),
+    "envoy-24-v1": System(24, 3, envoy),
 }
 #: The problems on HMS's own stack, each with its number and its objective.
-STACKS = {"stack-7-v1": (7, "error_rate"), "stack-8-v1": (8, "time_to_restore"), "stack-13-v1": (13, "error_rate"), "stack-14-v1": (14, "time_to_restore")}
+STACKS = {
+    "stack-7-v1": (7, "error_rate"),
+    "stack-8-v1": (8, "time_to_restore"),
+    "stack-13-v1": (13, "error_rate"),
+    "stack-14-v1": (14, "time_to_restore"),
+    "stack-19-v1": (19, "error_rate"),
+    "stack-20-v1": (20, "time_to_restore"),
+}
 
 
 def fault(kind: str, every: int, lasts: str, target: str) -> list[str]:
@@ -141,7 +152,10 @@ def on_own_stack(name: str) -> dict[str, str]:
         lines.append(f'startup = "{rng.randrange(500, 3_500, 250)}ms"')
         lines += [f'call = [{{ service = "{callee}" }}]'] if callee else []
     lines += ["", "[[load]]", 'name = "users"', 'service = "web"']
-    lines += [f'arrivals = "{rng.randint(6, 10)}/s"', f'timeout = "{rng.randrange(200, 550, 50)}ms"']
+    lines += [
+        f'arrivals = "{rng.randint(6, 10)}/s"',
+        f'timeout = "{rng.randrange(200, 550, 50)}ms"',
+    ]
     lines.append(f"retries = {rng.randint(0, 2)}")
 
     host = "random_nodes = 1"

@@ -107,7 +107,9 @@ class Benchmark:
                 kept[gene] = value
         return kept
 
-    def measure(self, changes: Changes, cases: Iterable[int], *, other_conditions: bool = False, priced: bool = False) -> Measurement:
+    def measure(
+        self, changes: Changes, cases: Iterable[int], *, other_conditions: bool = False, priced: bool = False
+    ) -> Measurement:
         """Run a candidate and the baseline in some cases, numbered from 0.
 
         With `other_conditions` the limits also have to hold without the scenario's faults, as they do in `judge`,

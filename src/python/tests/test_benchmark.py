@@ -12,7 +12,7 @@ from hms import plots
 
 def test_no_trial_counts_twice_and_those_of_the_baseline_count_too() -> None:
     problem = hms.Benchmark("gossip-v1")
-    assert len(hms.Benchmark.problems()) == 24
+    assert len(hms.Benchmark.problems()) == 30
     assert (problem.usual_cases, hms.Benchmark("nginx-v1").usual_cases) == (10, 30)
     names = [gene.name for gene in problem.genes]
     sooner = {names.index("placement.patience"): 0}

@@ -187,7 +187,7 @@ mod tests {
 
     #[test]
     #[ignore = "takes a minute"]
-    fn needless_replicas_beside_a_cure_are_pruned_although_they_cost_more_than_it_gains() {
+    fn needless_replicas_beside_a_cure_are_removed_although_they_cost_more_than_it_gains() {
         let problem = Problem::named("overload-v2").unwrap();
         let testbed = Testbed::new(problem, Seed(FIRST_SEED), &Request::default()).unwrap();
         let change = |name: &str, place: &str, value: Value| {

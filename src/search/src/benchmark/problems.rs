@@ -33,8 +33,8 @@ macro_rules! problem {
     };
 }
 
-/// The problems of the benchmark. The search was developed on the first twelve, and not on the others.
-pub static PROBLEMS: [Problem; 24] = [
+/// The problems of the benchmark. The search was developed on all but the last six.
+pub static PROBLEMS: [Problem; 30] = [
     problem!("stalls", "v2"),
     problem!("gossip", "v2", "swim", "supervisor", "placement"),
     problem!("calls", "v2"),
@@ -59,6 +59,12 @@ pub static PROBLEMS: [Problem; 24] = [
     problem!("haproxy-16", "v1"),
     problem!("nginx-17", "v1"),
     problem!("envoy-18", "v1"),
+    problem!("stack-19", "v1"),
+    problem!("stack-20", "v1"),
+    problem!("mesh-21", "v1"),
+    problem!("haproxy-22", "v1"),
+    problem!("nginx-23", "v1"),
+    problem!("envoy-24", "v1"),
 ];
 
 /// Earlier versions, which run only if they are named. Their clusters are still starting when the
