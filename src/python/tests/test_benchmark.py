@@ -50,6 +50,7 @@ def test_a_rival_sees_the_prices_and_the_hazards_that_the_gate_has_found() -> No
     assert problem.measure(hasty, cases, other_conditions=True).violation > 0 and problem.trials == trials
     after = problem.measure(repaired, cases, other_conditions=True)
     assert repaired != hasty and after.violation == 0 and after.loss < 1
+    assert problem.answer(hasty).loss < 1
 
 
 def test_what_is_not_valid_is_refused_and_can_be_repaired() -> None:

@@ -242,8 +242,14 @@ impl<'a> Trials<'a> {
         Paired::of_trials(variant.occasion(), pairs)
     }
 
-    /// Some seeds of a variant that has been run, in its first scenario; `None` if that is not valid.
-    pub(crate) fn cases(&self, variant: &Variant, seeds: Vec<Seed>, size: Size) -> Option<Cases> {
+    /// Some seeds of a variant, in its first scenario; `None` if that is not valid.
+    pub(crate) fn cases(
+        &mut self,
+        variant: &Variant,
+        seeds: Vec<Seed>,
+        size: Size,
+    ) -> Option<Cases> {
+        self.prepare_variants([variant].into_iter());
         let baseline = self.variants[variant].as_ref().ok()?[0].clone();
         let episode = seeds.first().and_then(|seed| baseline.scenario().episode(*seed));
         let condition = match (variant, episode) {
