@@ -417,12 +417,14 @@ fn a_rejected_winner_keeps_its_safe_part_and_gets_a_milder_value_whose_price_is_
     let ended = bench.hms(&search.split(' ').collect::<Vec<_>>());
 
     let report = fs::read_to_string(bench.path("out/report.md")).unwrap();
-    assert!(report.contains("probe period 1 s → 50 ms. Worse when the health checks"), "{report}");
+    let rejected = "probe period 1 s → 50 ms; Supervisor: liveness probe failure threshold 3 \
+        failed probes → 1 failed probe. Worse when the health checks";
+    assert!(report.contains(rejected), "{report}");
 
     let (changes, price) = ended.ok().split_once("Price:").unwrap();
     assert!(changes.contains("backoff before a restart 2 s → 10 ms"), "{changes}");
     assert!(changes.contains("probe period 1 s → 250 ms"), "{changes}");
-    assert!(price.contains("Worse when the health checks of gateway"), "{price}");
+    assert!(price.contains("the health checks of gateway are 800 ms late"), "{price}");
 }
 
 #[test]
