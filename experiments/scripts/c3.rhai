@@ -13,6 +13,8 @@ fn respond(response) {
 // At the caller, when an attempt has ended. `this` is that of `route`.
 // `response` has: first, now, sent, replica, outcome, attempts, left, attached.
 fn observe(response) {
+    if response.outcome == "cancelled" { return; }
+
     let took = response.now - response.sent;
     // Without a report, all of the time counts as service.
     let report = response.attached ?? [0.0, took];

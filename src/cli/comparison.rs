@@ -12,7 +12,7 @@ use hms_study::presets::objective;
 use hms_study::slos;
 use hms_study::statistics::{Estimate, Pooling};
 use hms_study::verdict::TargetStatus;
-use hms_trial::{DEFINITIONS, Definition, Figure, Unit};
+use hms_trial::{DEFINITIONS, Definition, Figure, ObjectiveKind, Unit};
 
 use crate::style::{Style, paint};
 use crate::summary::with_unit;
@@ -68,6 +68,7 @@ pub(crate) fn table(campaign: &Campaign, overview: &Overview, wall: std::time::D
     let _ = writeln!(text, "\n{}\n", side_by_side(campaign, summary));
     let _ = writeln!(text, "{}", paint(Style::Dim, &legend(campaign, summary)));
     note_uncalled(&mut text, summary);
+    note_stopped_pushes(&mut text, summary);
     note_identical(&mut text, campaign, &overview.identical);
     failed(&mut text, campaign, overview);
     text
@@ -90,6 +91,32 @@ fn note_uncalled(text: &mut String, summary: &Summary) {
                 "{note} `{function}` was never called in configuration {}",
                 idle.join(", ")
             );
+        }
+    }
+}
+
+/// The pushes that did not stay. A configuration with such a push is not what its name says.
+fn note_stopped_pushes(text: &mut String, summary: &Summary) {
+    let fates = [
+        (ObjectiveKind::PushesRefused, "refused"),
+        (ObjectiveKind::PushesRolledBack, "rolled back"),
+    ];
+    for (kind, fate) in fates {
+        let stopped = |(place, found): (usize, &ConfigurationSummary)| {
+            let Estimate { mean, count, .. } = found.means[kind.index()]?;
+            let pushes = (mean * count as f64).round();
+            let runs = counted(count, "run");
+            (pushes > 0.0).then(|| format!("{pushes} in {runs} of configuration {place}"))
+        };
+        let mut all: Vec<String> =
+            summary.configurations.iter().enumerate().filter_map(stopped).collect();
+        if all.len() > FAILURES_SHOWN {
+            all.truncate(FAILURES_SHOWN);
+            all.push(format!("and more (column `{}`)", kind.name()));
+        }
+        if !all.is_empty() {
+            let note = paint(Style::Bad, "note:");
+            let _ = writeln!(text, "{note} pushes were {fate}: {}", all.join(", "));
         }
     }
 }
@@ -289,7 +316,8 @@ pub(crate) fn mean(found: Option<Estimate>, objective: &Definition) -> String {
     mean_in(found, objective.unit)
 }
 
-fn mean_in(found: Option<Estimate>, unit: Unit) -> String {
+/// The same in any unit.
+pub(crate) fn mean_in(found: Option<Estimate>, unit: Unit) -> String {
     let Some(found) = found else { return "–".to_owned() };
     // The interval of a bound would say how well the end of the run is known.
     if found.censored > 0 {
@@ -312,32 +340,45 @@ pub(crate) fn difference(found: Option<Estimate>, objective: &Definition) -> Str
 
 fn difference_in(found: Option<Estimate>, unit: Unit) -> String {
     let Some(found) = found else { return String::new() };
+    // The seeds on which a side has failed might turn it around.
+    let mark = if found.excludes_zero() && found.failed == 0 { " !" } else { "  " };
+    if let Some((low, high)) = found.ends {
+        return difference_of(Interval { estimate: found.mean, low, high }, unit) + mark;
+    }
+
     let sign = if found.mean < 0.0 { "−" } else { "+" };
     let size = Estimate { mean: found.mean.abs(), ..found };
     if found.censored > 0 {
         return measured(Estimate { half_width: None, ..size }, unit, &format!("~ {sign}")) + "  ";
     }
-
-    // The seeds on which a side has failed might turn it around.
-    let mark = if found.excludes_zero() && found.failed == 0 { " !" } else { "  " };
     measured(size, unit, sign) + mark
 }
 
 /// A difference with its sign and the ends of its interval in one unit.
-pub(crate) fn difference_of(found: Interval, objective: &Definition) -> String {
-    let largest = found.estimate.abs().max(found.low.abs()).max(found.high.abs());
-    let (scale, name) = scale(objective.unit, largest);
-    let half = 0.5 * (found.high - found.low) * scale;
-    let digits = match half {
-        half if half > 0.0 => digits(half, 2),
+pub(crate) fn difference_of(found: Interval, unit: Unit) -> String {
+    let values = [found.estimate, found.low, found.high];
+    let finite = values.into_iter().filter(|value| value.is_finite());
+    let largest = finite.map(f64::abs).fold(0.0, f64::max);
+    let (scale, name) = scale(unit, largest);
+    let digits = match 0.5 * (found.high - found.low) * scale {
+        half if half > 0.0 && half.is_finite() => digits(half, 2),
         _ if largest == 0.0 => 0,
-        _ => digits(largest * scale, 4),
+        half => digits(largest * scale, if half > 0.0 { 3 } else { 4 }),
     };
-    let [estimate, low, high] = [found.estimate, found.low, found.high].map(|value| {
+
+    let [estimate, low, high] = values.map(|value| {
         let sign = if value < 0.0 { "−" } else { "+" };
+        if value.is_infinite() {
+            return format!("{sign}∞");
+        }
         format!("{sign}{:.digits$}", (value * scale).abs())
     });
-    format!("{estimate} [{low}, {high}]{name}")
+    match (found.low.is_finite(), found.high.is_finite()) {
+        (false, false) => "unknown".to_owned(),
+        (true, false) if found.estimate == found.low => format!("≥ {low}{name}"),
+        (false, true) if found.estimate == found.high => format!("≤ {high}{name}"),
+        _ => format!("{estimate} [{low}, {high}]{name}"),
+    }
 }
 
 /// Factor and name of the unit in which values up to `largest` are shown.
@@ -396,7 +437,8 @@ pub(crate) fn headed(objective: &Definition) -> String {
     heading(&objective.into())
 }
 
-fn heading(objective: &Figure) -> String {
+/// The same for any figure.
+pub(crate) fn heading(objective: &Figure) -> String {
     match objective.unit {
         Unit::Ratio | Unit::Seconds | Unit::Count | Unit::PerCall | Unit::ReplicaSeconds => {
             objective.name.clone()
@@ -480,10 +522,8 @@ mod tests {
 
     #[test]
     fn a_difference_shows_the_ends_of_its_interval_in_one_unit() {
-        let shown = |estimate, low, high, unit| {
-            let objective = DEFINITIONS.iter().find(|definition| definition.unit == unit).unwrap();
-            difference_of(Interval { estimate, low, high }, objective)
-        };
+        let shown =
+            |estimate, low, high, unit| difference_of(Interval { estimate, low, high }, unit);
         assert_eq!(shown(-0.012, -0.02, 0.001, Unit::Ratio), "−1.2 [−2.0, +0.1] %");
         assert_eq!(shown(0.25, 0.2, 0.31, Unit::Seconds), "+250 [+200, +310] ms");
         assert_eq!(shown(0.0, 0.0, 0.0, Unit::Seconds), "+0 [+0, +0] us");

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
+use hms_inputs::Inputs;
 use hms_inputs::OF_STACK;
-use hms_inputs::effects::{changed_without_effect, overrides_without_effect};
-use hms_stack::Configuration;
+use hms_inputs::effects::warnings;
 
 use crate::failure::Failure;
 use crate::output;
@@ -31,17 +31,9 @@ pub(crate) struct InputArguments {
     pub(crate) overrides: Vec<(String, String)>,
 }
 
-/// Warns about overrides, changes to a real system's settings, and parts of a script that have no effect.
-pub(crate) fn warn_of_ineffective_settings(stack: &Configuration) {
-    let found = if stack.systems.is_empty() {
-        overrides_without_effect(stack)
-    } else {
-        changed_without_effect(stack, &[])
-    };
-    for idle in found {
-        output::message(&format!("warning: {} has no effect: {}", idle.name, idle.because));
-    }
-    for warning in stack.script_warnings() {
+/// Warns of what the user has written that cannot have its effect.
+pub(crate) fn warn_of_ineffective_settings(inputs: &Inputs) {
+    for warning in warnings::of_inputs(inputs) {
         output::message(&format!("warning: {warning}"));
     }
 }

@@ -150,7 +150,7 @@ fn a_sweep_gives_no_time_to_detect_for_a_fault_that_ends_within_a_second() {
 }
 
 #[test]
-fn comparisons_leave_out_the_faults_that_users_notice_on_neither_side() {
+fn comparisons_also_give_the_time_without_the_faults_that_users_notice_on_neither_side() {
     let bench = bench();
     let harmless = "fault = [{ kind = 'delay', delay = '1us', at = '2500ms', for = '1ms', target.service = 'api' }, ";
     bench.write("diluted.toml", &SCENARIO.replace("fault = [", harmless));
@@ -170,11 +170,13 @@ fn comparisons_leave_out_the_faults_that_users_notice_on_neither_side() {
     ] {
         let found = hms(&bench, &format!("compare {sides} --json")).json();
         assert_eq!(found["unnoticed_faults"], found["worlds"], "{sides}");
-        assert_undiluted(&found["objectives"]["restore_mean"]["first"]["mean"]);
+        assert_undiluted(&found["restore_mean_of_noticed"][0]);
+        assert_undiluted(
+            &(2.0 * number(&found["objectives"]["restore_mean"]["first"]["mean"])).into(),
+        );
     }
     let search = SHORT.replace("mine", "diluted") + " --genes placement --trials 100";
     let answer = hms(&bench, &search).json();
-    assert_undiluted(&answer["objectives"][0]["baseline"]);
-    assert_undiluted(&answer["conditions"][0]["baseline"]["healing"]["time_to_restore"]);
+    assert_undiluted(&(2.0 * number(&answer["objectives"][0]["baseline"])).into());
     assert!(answer["notes"].to_string().contains("on neither side"));
 }

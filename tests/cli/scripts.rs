@@ -104,3 +104,73 @@ fn constants_follow_their_parameters_and_an_edited_script_keeps_the_tuned_values
         assert_eq!(ended.stderr.contains("dropped"), !warning.is_empty());
     }
 }
+
+/// Runs a scenario under a script. Returns its error rate, and how often each function was called.
+fn counted_run(scenario: &str, script: &str, flags: &str) -> (f64, impl Fn(&str) -> f64 + use<>) {
+    let bench = Bench::new();
+    bench.write("mine.toml", &format!("version = 1\ncluster = {{ nodes = 3 }}\n{scenario}"));
+    bench.write("mine.rhai", script);
+    let command = format!("run mine.toml --json --set stack.script.file=mine.rhai {flags}");
+    let found = bench.hms(&command.split_whitespace().collect::<Vec<_>>()).json();
+
+    let error_rate = found["objectives"]["client_loss"]["value"].as_f64().unwrap();
+    (error_rate, move |name: &str| found["figures"][format!("script.{name}")].as_f64().unwrap())
+}
+
+/// It stops the run if its count differs from the server's.
+const COUNTS_AT_THE_SERVER: &str = r#"
+fn admit(request) {
+    if request.first { this.open = 0; }
+    // A probe takes a worker too.
+    let others = request.busy + request.waiting - this.open;
+    if others < 0 || others > 1 { throw `${this.open} open: ${request}`; }
+    if this.open >= 12 { return false; }
+    this.open += 1;
+    true
+}
+
+fn respond(response) {
+    if response.admitted { this.open -= 1; }
+}"#;
+
+#[test]
+fn a_count_at_a_server_survives_restarts_cancellations_and_a_full_queue() {
+    let scenario = |server: &str, fault: &str| {
+        format!(
+            r#"run = {{ duration = "40s", warmup = "5s" }}
+service = [{{ name = "api", workers = 4, startup = "1s", {server} }}]
+load = [{{ service = "api", arrivals = "30/s", timeout = "400ms" }}]
+fault = [{fault}]"#
+        )
+    };
+    let hang = r#"{ kind = "hang", at = "10s", for = "20s", target = { service = "api" } }"#;
+    let (errors, _) = counted_run(&scenario("wait = '60ms'", hang), COUNTS_AT_THE_SERVER, "");
+    assert!(errors > 0.01 && errors < 0.15, "{errors}");
+
+    for server in ["wait = '300ms', abandoned = 'cancel'", "wait = '300ms', queue = 2"] {
+        let (errors, calls) =
+            counted_run(&scenario(server, ""), COUNTS_AT_THE_SERVER, "--stack off");
+        assert!(errors > 0.3 && calls("admit.calls") - calls("respond.calls") <= 12.0, "{server}");
+    }
+}
+
+#[test]
+fn each_attempt_that_a_script_routes_is_observed_once() {
+    let script = "fn route(attempt) { attempt.replicas[to_int(random() * attempt.replicas.len())] }
+        fn observe(response) {}";
+    let scenario = |service: &str| {
+        format!(
+            r#"run = {{ duration = "30s", warmup = "2s" }}
+service = [{{ name = "api", replicas = 3, {service} }}]
+load = [{{ service = "api", arrivals = "60/s", timeout = "400ms", retries = 1 }}]"#
+        )
+    };
+    let overloaded = "workers = 1, wait = '100ms', errors = 0.6";
+    let uneven = "workers = 64, wait = { kind = 'exponential', mean = '30ms' }";
+    for (service, flags) in [(overloaded, ""), (uneven, "--set stack.hedge.enabled=true")] {
+        let (_, calls) = counted_run(&scenario(service), script, flags);
+        // Those that are under way at the end.
+        let open = calls("route.calls") - calls("observe.calls");
+        assert!((0.0..=25.0).contains(&open), "{service}: {open}");
+    }
+}

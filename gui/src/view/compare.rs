@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use hms_lab::compare::Objectives;
 use hms_lab::comparison::{self, Better, Compared, Comparison, Difference, Side, differing};
-use hms_study::statistics::{CONFIDENCE, Estimate, estimate};
-use hms_trial::{Definition, TraceRow};
+use hms_study::pooling::Pool;
+use hms_study::statistics::Estimate;
+use hms_trial::{DEFINITIONS, Definition, Figure, TraceRow};
 
 use super::RunId;
 use super::run::RunView;
@@ -148,7 +149,7 @@ pub fn compare_runs(runs: &[Arc<RunView>], question: Question) -> Option<Answer>
         )
     };
     let asked = if question.every { Objectives::All } else { Objectives::Default };
-    let objectives = asked.definitions();
+    let objectives = asked.figures(&[]).expect("no figure is named");
     let found = comparison::compare(&side(&sets[0])?, &side(&sets[1])?, &objectives);
     Some(Answer {
         question,
@@ -162,32 +163,26 @@ pub fn compare_runs(runs: &[Arc<RunView>], question: Question) -> Option<Answer>
     })
 }
 
-fn rows(
-    sets: &[Vec<&RunView>; 2],
-    objectives: &[&'static Definition],
-    found: Option<&Comparison>,
-) -> Vec<Row> {
-    let over = |runs: &[&RunView], name| {
-        let values: Vec<f64> =
-            runs.iter().filter_map(|run| run.chronicle.objective(name)).collect();
-        estimate(&values, CONFIDENCE)
+fn rows(sets: &[Vec<&RunView>; 2], objectives: &[Figure], found: Option<&Comparison>) -> Vec<Row> {
+    let over = |runs: &[&RunView], kind| {
+        let values = |run: &&RunView| -> Vec<_> {
+            DEFINITIONS.iter().map(|definition| run.chronicle.value(definition.kind)).collect()
+        };
+        let runs: Vec<_> = runs.iter().map(values).collect();
+        Pool::of(kind, runs.iter().map(Vec::as_slice)).estimate()
     };
-    let alone = |objective: &'static Definition| Row {
-        objective,
-        means: [over(&sets[0], objective.name), over(&sets[1], objective.name)],
-        compared: None,
+    let alone = |objective: &Figure| {
+        let kind = objective.kind?;
+        let means = sets.each_ref().map(|runs| over(runs, kind));
+        Some(Row { objective: kind.definition(), means, compared: None })
     };
     let paired = |compared: &Compared| {
-        let (first, second) = compared.means.unzip();
-        Row {
-            objective: compared.objective,
-            means: [first, second],
-            compared: Some(compared.clone()),
-        }
+        let objective = compared.objective.kind?.definition();
+        Some(Row { objective, means: compared.means, compared: Some(compared.clone()) })
     };
     match found {
-        Some(found) => found.objectives.iter().map(paired).collect(),
-        None => objectives.iter().copied().map(alone).collect(),
+        Some(found) => found.objectives.iter().filter_map(paired).collect(),
+        None => objectives.iter().filter_map(alone).collect(),
     }
 }
 
@@ -281,7 +276,8 @@ mod tests {
             })
         };
         let (even, odd): (Vec<_>, Vec<_>) = runs.iter().partition(|run| run.id.0 % 2 == 0);
-        let asked: Vec<_> = JUDGED.iter().filter_map(|name| objective(name)).collect();
+        let asked: Vec<_> =
+            JUDGED.iter().filter_map(|name| Some(objective(name)?.into())).collect();
         let command = comparison::compare(&stored(&even), &stored(&odd), &asked).unwrap();
         for (row, expected) in answer.rows.iter().zip(&command.objectives) {
             let here = row.compared.as_ref().unwrap();
@@ -361,7 +357,8 @@ mod tests {
         .unwrap();
         assert_eq!(
             (answer.paired_runs, answer.left_out, answer.rows.len()),
-            (0, (1, 1), DEFINITIONS.len())
+            (0, (1, 1), DEFINITIONS.len() - 1),
+            "all but the length of the run"
         );
         let availability =
             answer.rows.iter().find(|row| row.objective.name == "availability").unwrap();

@@ -296,8 +296,7 @@ pub fn describe(problem: &Problem) -> String {
 
 /// The names of the built-in stacks that stand for a whole system, `default` and `off` first.
 pub fn stack_names() -> Vec<&'static str> {
-    let mut names: Vec<&str> =
-        built_in_stacks().map(|(name, _)| name).filter(|name| !name.contains('/')).collect();
+    let mut names: Vec<&str> = built_in_stacks().map(|(name, _)| name).collect();
     names.sort_by_key(|name| (![DEFAULT, OFF].contains(name), *name));
     names
 }

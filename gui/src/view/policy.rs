@@ -133,13 +133,13 @@ impl PolicyRuns {
             let lanes = self.pairs.iter().map(|pair| &pair[position]);
             Side::of_runs("", lanes.map(|lane| (&lane.inputs, &lane.objectives[..])))
         };
-        let definitions = FIGURES.map(ObjectiveKind::definition);
+        let definitions = FIGURES.map(hms_trial::Figure::from);
         let sides = side(0).zip(side(1));
         let found =
             sides.and_then(|(first, second)| comparison::compare(&first, &second, &definitions));
 
         self.figures = found.map_or_else(Vec::new, |found| found.objectives);
-        self.figures.retain(|figure| figure.means.is_some());
+        self.figures.retain(|figure| figure.both().is_some());
     }
 
     /// The name of the script, without its ending.
@@ -157,13 +157,13 @@ impl PolicyRuns {
     /// The first figure on both sides, and which is better.
     pub fn sentence(&self) -> String {
         let Some((figure, (built_in, own))) =
-            self.figures.first().and_then(|figure| Some((figure, figure.means?)))
+            self.figures.first().and_then(|figure| Some((figure, figure.both()?)))
         else {
             return "These runs have measured nothing. Give the model clients or faults."
                 .to_owned();
         };
 
-        let objective = Objective::from(figure.objective.kind);
+        let objective = Objective::from(figure.objective.clone());
         let verdict = match figure.better {
             Better::First => "The built-in policy is better",
             Better::Second => "Yours is better",

@@ -3,6 +3,7 @@
 //! In a partition, the control plane is beside the node that reaches most others. A host that is cut
 //! off still learns of deletions, but cannot confirm them.
 
+use hms_machine::change::Setting;
 use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{AgentId, Duration, Instant, Machine, Membership, NodeId, ServiceId};
 use hms_scenario::model::{Eviction, FaultKind};
@@ -32,7 +33,8 @@ pub(super) struct Monitor {
 
 impl<M: Machine> World<M> {
     pub(super) fn evictions(&self) -> impl Iterator<Item = Eviction> {
-        self.scenario.services.iter().filter_map(|service| service.server.deployment.eviction)
+        let services = self.scenario_of_control_plane().services.iter();
+        services.filter_map(|service| service.server.deployment.eviction)
     }
 
     /// Whether a fault can silence hosts for so long within the run.
@@ -45,15 +47,28 @@ impl<M: Machine> World<M> {
     /// Whether a fault can get a pod evicted within the run.
     pub(super) fn may_evict(&self, fault: &ScheduledFault) -> bool {
         self.evictions().any(|Eviction { node_grace, toleration, .. }| {
+            let node_grace = self.shortest_grace(node_grace);
             fault.kind == FaultKind::Drain
                 || toleration.is_some_and(|time| self.silences_for(fault, node_grace + time))
         })
     }
 
+    /// The shortest of a grace period and of those that the scenario pushes.
+    fn shortest_grace(&self, present: Duration) -> Duration {
+        let pushes = self.scenario.faults.iter().filter_map(|fault| fault.kind.push());
+        let pushed = pushes.filter_map(|push| match push.set.get("endpoints.node_grace") {
+            Some(Setting::Duration(grace)) => Some(*grace),
+            _ => None,
+        });
+        pushed.fold(present, Duration::min)
+    }
+
     /// A fault has begun.
     pub(super) fn monitor_fault(&mut self, fault: &ScheduledFault, kernel: &mut Kernel) {
         let is_noticed = self.directory.pods_move()
-            && self.evictions().any(|eviction| self.silences_for(fault, eviction.node_grace));
+            && self
+                .evictions()
+                .any(|eviction| self.silences_for(fault, self.shortest_grace(eviction.node_grace)));
         if !is_noticed && !self.may_evict(fault) {
             return;
         }

@@ -555,7 +555,7 @@ impl<M: Machine> World<M> {
         dropped: &mut Vec<EndedRequest>,
         kernel: &mut Kernel,
     ) -> Option<JobKey> {
-        let next = self.next_waiting(id, kernel.now(), dropped);
+        let next = self.next_waiting(id, dropped, kernel);
         if next.is_none() {
             self.instances[id.index()].busy -= 1;
         }

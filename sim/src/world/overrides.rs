@@ -1,29 +1,32 @@
-//! Pushed overrides that concern the services themselves: the timeouts and retries of their calls,
-//! and their replicas.
+//! Pushed settings that concern the services themselves: the timeouts and retries of their calls,
+//! how they treat abandoned requests and probes, their replicas, and their eviction.
 //!
-//! A call follows the version of its caller's node. Replicas follow that of the first ingress, so
-//! they are added when a change is promoted, and removed when it is rolled back.
+//! A call follows the version of its caller's node, and a server that of its host. The control plane
+//! follows that of the first ingress, so replicas are added when a change is promoted, and removed
+//! when it is rolled back.
 
 use std::sync::Arc;
 
 use hms_machine::change::Document;
 use hms_machine::{Machine, NodeId, ServiceId};
-use hms_scenario::model::Scenario;
+use hms_scenario::model::{Scenario, Server};
 
 use super::{Kernel, World};
 
-/// Gives the scenario under the overrides of a document, from the installed configuration; `None` if
+/// Gives the scenario under the settings of a document, from the installed configuration; `None` if
 /// the document has none.
 pub type Overrider<C> = fn(&Scenario, &C, &Document) -> Option<Arc<Scenario>>;
 
 /// What the versions of the nodes make of the scenario.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Overridden {
-    /// By node. It is empty until an override is pushed.
+    /// By node. It is empty until a setting is pushed.
     scenarios: Vec<Option<Arc<Scenario>>>,
     /// The latest version that the replicas follow, and the numbers that they have yet to take.
     version: u64,
     replicas: Vec<u32>,
+    /// Whether any version has had other replicas than the installed one.
+    has_scaled: bool,
 }
 
 impl Overridden {
@@ -38,6 +41,18 @@ impl<M: Machine> World<M> {
     /// Sets what reads pushed overrides. Without it they reach only the stack.
     pub fn override_with(&mut self, overrider: Overrider<M::Configuration>) {
         self.overrider = Some(overrider);
+    }
+
+    /// How a service runs on a host.
+    #[inline]
+    pub(super) fn server_on(&self, host: NodeId, service: ServiceId) -> &Server {
+        &self.overridden.at(host).unwrap_or(&self.scenario).services[service.index()].server
+    }
+
+    /// The scenario as the control plane has it.
+    pub(super) fn scenario_of_control_plane(&self) -> &Scenario {
+        let ingress = NodeId::from_index(self.hosts().min(self.nodes.len().saturating_sub(1)));
+        self.overridden.at(ingress).unwrap_or(&self.scenario)
     }
 
     /// A node has taken a version. Returns whether [`World::follow_replicas`] has work to do.
@@ -61,10 +76,16 @@ impl<M: Machine> World<M> {
         if node.index() != ingress.min(nodes - 1) || version <= overridden.version {
             return false;
         }
-        let services = &overridden.at(node).unwrap_or(&self.scenario).services;
-        overridden.replicas = services.iter().map(|service| service.fewest_replicas()).collect();
+        let replicas = |scenario: &Scenario| -> Vec<u32> {
+            scenario.services.iter().map(|service| service.fewest_replicas()).collect()
+        };
+        let wanted = replicas(overridden.at(node).unwrap_or(&self.scenario));
+        overridden.has_scaled |= wanted != replicas(&self.scenario);
         overridden.version = version;
-        true
+        if overridden.has_scaled {
+            overridden.replicas = wanted;
+        }
+        overridden.has_scaled
     }
 
     /// Adds and removes the replicas that the latest version calls for.

@@ -51,7 +51,7 @@ impl<M: Machine> World<M> {
         if agent.process == Process::Down {
             return;
         }
-        let health = self.scenario.services[agent.place.service.index()].server.when_checked();
+        let health = self.server_on(agent.place.node, agent.place.service).when_checked();
         let stuck = agent.hangs() && health != Health::Connect;
         let ready = agent.ready();
         match probe {
@@ -189,8 +189,9 @@ impl<M: Machine> World<M> {
         elapsed: Duration,
         kernel: &mut Kernel,
     ) {
+        let place = self.place(id);
+        let server = *self.server_on(place.node, place.service);
         let instance = &mut self.instances[id.index()];
-        let server = &self.scenario.services[instance.place.service.index()].server;
         if let Some(delay) = instance.faults.check_delay()
             && probe != Probe::Work
             && server.when_checked() != Health::Connect

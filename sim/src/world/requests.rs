@@ -6,7 +6,7 @@
 //! the queue was full after all (refused, after no time) and when its agent has died over it
 //! (reset). The node is not asked about pings and probes, nor about requests to external services.
 
-use hms_machine::scripting::Outgoing;
+use hms_machine::scripting::{Dequeued, Outgoing};
 use hms_machine::sort::SharedSort;
 use hms_machine::{
     AgentId, Bytes, CallOutcome, Duration, Input, Instant, Machine, NodeId, Reason, RequestId,
@@ -109,8 +109,7 @@ impl<M: Machine> World<M> {
         let mut job =
             Job::new(id, Origin::Call { call: request.call, caller: from }, &request, now);
         job.token = token;
-        job.abandoned =
-            self.scenario.services[self.place(id).service.index()].server.when_abandoned();
+        job.abandoned = self.server_on(node, self.place(id).service).when_abandoned();
         if job.abandoned == Abandoned::Cancel {
             // A cancellation comes when the caller gives up, however long the request was on its way.
             job.deadline = self.awaited_until(request.call, request.attempt).unwrap_or(now);
@@ -206,13 +205,14 @@ impl<M: Machine> World<M> {
     }
 
     /// The next request that a worker takes up. Requests before it that would be too late are
-    /// dropped, if the node asked for that.
+    /// dropped, if the node asked for that; so are those that the node refuses now.
     pub(super) fn next_waiting(
         &mut self,
         id: InstanceId,
-        now: Instant,
         dropped: &mut Vec<EndedRequest>,
+        kernel: &mut Kernel,
     ) -> Option<JobKey> {
+        let now = kernel.now();
         let agent = &self.instances[id.index()];
         let newest = &self.jobs[*agent.waiting.back()?];
         let done = now.saturating_add(agent.time_needed);
@@ -221,12 +221,45 @@ impl<M: Machine> World<M> {
             let key = self.instances[id.index()].waiting.pop_front()?;
             let job = &self.jobs[key];
             let is_late = job.admission == Admission::InTime && job.deadline <= too_late;
-            if !is_late && !job.is_cancelled(now) {
+            if is_late || job.is_cancelled(now) {
+                self.recorder.shed += u64::from(is_late);
+                dropped.extend(self.drop_waiting(key, now));
+            } else if self.machine(self.node_of(id)).is_some_and(M::manages_queues)
+                && let Some(refused) = self.ask_about_waiting(key, kernel)
+            {
+                dropped.push(refused);
+            } else {
                 return Some(key);
             }
-            self.recorder.shed += u64::from(is_late);
-            dropped.extend(self.drop_waiting(key, now));
         }
+    }
+
+    /// Asks the node about a request that has left the queue, and refuses it if the node does.
+    #[cold]
+    fn ask_about_waiting(&mut self, key: JobKey, kernel: &mut Kernel) -> Option<EndedRequest> {
+        let now = kernel.now();
+        let job = &self.jobs[key];
+        let place = self.place(job.instance);
+        let Origin::Call { call, caller } = job.origin else { return None };
+        if self.is_external(place.agent) {
+            return None;
+        }
+
+        let waiting = self.instances[job.instance.index()].waiting.len() as u32;
+        let request = Dequeued { agent: place.agent, waited: now - job.arrived, waiting };
+        let mut is_served = true;
+        self.drive(place.node, InputCost::Free, kernel, |machine, cx| {
+            is_served = machine.dequeue(request, cx)
+        });
+        if is_served {
+            return None;
+        }
+
+        let job = self.jobs[key].clone();
+        let ended = self.drop_waiting(key, now)?;
+        self.recorder.shed += 1;
+        self.reply_for(place.node, &job, (call, caller), CallOutcome::Refused, kernel);
+        Some(EndedRequest { outcome: CallOutcome::Refused, ..ended })
     }
 
     /// Frees the places of cancelled requests at the front of the queue.
@@ -337,8 +370,12 @@ impl<M: Machine> World<M> {
         let service = self.place(job.instance).service;
         let degraded = job.degraded;
         let lost = job.lost && outcome == CallOutcome::Error;
-        let origin =
-            if job.failed { hms_machine::Origin::Dependency } else { hms_machine::Origin::Callee };
+        let is_refusal = outcome == CallOutcome::Refused;
+        let origin = match job.failed {
+            _ if is_refusal => hms_machine::Origin::of_refusal(Reason::Unstated),
+            true => hms_machine::Origin::Dependency,
+            false => hms_machine::Origin::Callee,
+        };
         let held = kernel.now() - job.arrived;
         // What ended the work of the service itself is not the fault of those that it had called.
         let blamed = if outcome == CallOutcome::Ok {
@@ -346,7 +383,8 @@ impl<M: Machine> World<M> {
         } else {
             job.failed && outcome == CallOutcome::Error
         };
-        let blame = if blamed { job.blame } else { None };
+        let refusal = is_refusal.then(|| Blame::new(service, Reason::Unstated));
+        let blame = if blamed { job.blame } else { refusal };
         let reply = Reply {
             call,
             attempt: job.attempt,
@@ -361,7 +399,7 @@ impl<M: Machine> World<M> {
             held,
             blame,
         };
-        if self.attaches(node) && outcome != CallOutcome::Reset {
+        if self.attaches(node) && !matches!(outcome, CallOutcome::Reset | CallOutcome::TimedOut) {
             let response = Outgoing {
                 agent: self.place(job.instance).agent,
                 outcome,

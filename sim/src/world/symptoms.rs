@@ -211,7 +211,7 @@ impl<M: Machine> World<M> {
         let mut ids = self.agents[agent.index()].instances.iter();
         let Some(&id) = ids.find(|id| self.is_working(&self.instances[id.index()])) else { return };
         let process = &self.instances[id.index()];
-        let health = self.scenario.services[process.place.service.index()].server.when_checked();
+        let health = self.server_on(process.place.node, process.place.service).when_checked();
         let restarts = matches!(record, Record::AgentFailed { .. });
         let failure = if !restarts && let Some(service) = self.missing_dependency(id) {
             CheckFailure::Dependency(service)

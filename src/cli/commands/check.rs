@@ -3,10 +3,9 @@
 
 use std::path::{Path, PathBuf};
 
-use hms_inputs::effects::changed_without_effect;
-use hms_inputs::input_files::{FileKind, StackSource, built_in_stacks, parse_stack, read};
+use hms_inputs::effects::warnings;
+use hms_inputs::input_files::{FileKind, parse_stack, read};
 use hms_inputs::moved::present_path;
-use hms_inputs::parameters::value_of;
 use hms_inputs::plausibility;
 use hms_inputs::shell::quoted;
 use hms_inputs::{Inputs, Paths};
@@ -15,7 +14,6 @@ use hms_lab::{default_folders, import};
 use hms_machine::Seed;
 use hms_machine::format::counted;
 use hms_results::plots::Format;
-use hms_scenario::model::Scenario;
 use hms_stack::Configuration;
 use hms_study::campaign;
 use hms_trial::Detail;
@@ -35,7 +33,7 @@ Examples:
 The content of a file decides whether it is a scenario, a stack configuration or a campaign. Files that it refers to are read as well.
 
 Warnings point out settings that are valid but cannot work: a timeout below the round trip, replicas that do not fit into memory, load above capacity, \
-parameters that have no effect. They do not change the exit code.
+parameters that have no effect, pushes that every run refuses, routes that no alert can match. They do not change the exit code.
 
 --against runs a scenario without its faults, and shows simulated beside measured figures. The model matches if, end to end, rate, p50, p95 and errors \
 are within 20 %, and its services and calls are those of the traces. \
@@ -169,27 +167,6 @@ struct FileReport {
     warnings: Vec<String>,
 }
 
-/// Parameters that differ from the default, and functions of a script, that change nothing.
-fn ineffective_settings(stack: &Configuration, scenarios: &[&Scenario]) -> Vec<String> {
-    // The stack of a real system holds that system's defaults for components that are off. They are
-    // not the user's mistake.
-    let of_systems =
-        built_in_stacks().filter(|(name, _)| stack.systems.iter().any(|system| system == name));
-    let of_systems: Vec<_> =
-        of_systems.filter_map(|(name, _)| StackSource::BuiltIn(name).read().ok()).collect();
-    let is_inherited = |name: &str| {
-        stack.overrides.settings().all(|(_, set, _)| set != name)
-            && of_systems
-                .iter()
-                .any(|system| value_of(system.configuration(), name) == value_of(stack, name))
-    };
-    let found = changed_without_effect(stack, scenarios)
-        .into_iter()
-        .filter(|setting| !is_inherited(setting.name));
-    let found = found.map(|setting| format!("{} has no effect: {}", setting.name, setting.because));
-    found.chain(stack.script_warnings()).collect()
-}
-
 /// The stack in a file, if it is a valid one. A pipe is left alone, since it can be read only once.
 fn stack_in(path: &Path) -> Option<Configuration> {
     let path = Some(present_path(path)).filter(|path| path.is_file())?;
@@ -205,10 +182,7 @@ fn check(path: &Path, stacks: &[Configuration]) -> Result<FileReport, String> {
         FileKind::Stack => {
             let stack = parse_stack(&path.display().to_string(), &text)
                 .map_err(|error| error.to_string())?;
-            Ok(FileReport {
-                text: kind.name().to_owned(),
-                warnings: ineffective_settings(&stack, &[]),
-            })
+            Ok(FileReport { text: kind.name().to_owned(), warnings: warnings::of_stack(&stack) })
         }
         FileKind::Campaign => {
             let campaign = campaign::load(path).map_err(|error| error.to_string())?;
@@ -244,7 +218,7 @@ fn check(path: &Path, stacks: &[Configuration]) -> Result<FileReport, String> {
                 plausibility::warnings(scenario),
                 plausibility::too_few_hosts(scenario, inputs.stack()),
                 stacks.flat_map(|stack| plausibility::hasty_supervision(scenario, stack)).collect(),
-                ineffective_settings(inputs.stack(), &[scenario.as_ref()]),
+                warnings::of_inputs(&inputs),
             ]
             .concat();
             let text = format!(

@@ -12,13 +12,12 @@ use hms_lab::compare::{self, Event, Objectives, Outcome};
 use hms_lab::comparison::{self, Better, Compared, LEVEL, Side, SideError};
 use hms_machine::Seed;
 use hms_machine::format::counted;
-use hms_study::noticed::RESTORE_MEAN;
 use hms_study::outcomes::Severity;
 use hms_study::presets::Preset;
 use hms_trial::Detail;
 
 use crate::built_in::{self, Kind};
-use crate::comparison::{difference_of, headed, mean};
+use crate::comparison::{difference_of, mean_in};
 use crate::failure::Failure;
 use crate::input_arguments::{assignment, warn_of_ineffective_settings};
 use crate::progress::CampaignBar;
@@ -40,12 +39,13 @@ test decides which side is better, with Holm's correction for the number of obje
 --json prints one object:
   first, second, worlds, left_out: [n, n], scenarios_differ, not_measured (objectives that older results lack),
   fallback_responses: { first, second } (their share of the requests; they count as successes),
-  unnoticed_faults (users noticed them on neither side; restore_mean leaves them out),
+  unnoticed_faults (users noticed them on neither side), restore_mean_of_noticed: [first, second] (without them),
   differences: [{ name, first, second }], failures: [{ scenario, seed, seed_text, reason }],
   setbacks: [{ condition, figure, entry, baseline, changed, severity, is_significant }] (as `hms review` judges; null for folders),
   objectives: { name: { unit, maximise, pairs, first, second, difference, low, high, p, p_corrected,
     better, worlds_needed, ahead: [n, n], alone: [n, n] } }
-  (worlds: pairs of runs; better: first, second, same, or null if inconclusive; worlds_needed: pairs that would decide it)
+  (worlds: pairs of runs; better: first, second, same, or null if inconclusive; worlds_needed: pairs that would decide it;
+  first, second: { mean, low, high, censored }; an open end of an interval is null)
 Exit codes: 0 ok, 2 a file, a folder, a name or a flag is wrong, 7 the second is worse and --no-worse was given, 100 some trials failed, 130 interrupted.";
 
 /// Differing parameters that are listed; the others are only counted.
@@ -68,7 +68,7 @@ pub(crate) struct Arguments {
     /// The first random seed; the others follow it.
     #[arg(long, hide_short_help = true, default_value_t = 1, env = "HMS_SEED")]
     seed: u64,
-    /// An objective to compare; can be repeated.
+    /// An objective to compare, or a figure of a load or a script; can be repeated.
     ///
     /// Default: error rate, client outage, time to detect p99, time to recover p95, false alarms,
     /// goodput. The time to restore service is shown before these, and counts for --no-worse only
@@ -119,7 +119,7 @@ impl From<compare::Error> for Failure {
     fn from(error: compare::Error) -> Self {
         use compare::Error;
         match error {
-            Error::UnknownObjective(_) | Error::NothingInCommon { .. } => {
+            Error::UnknownObjective(_) | Error::NotMeasured(_) | Error::NothingInCommon { .. } => {
                 Failure::Invalid(error.to_string())
             }
             Error::Stack(error) => error.into(),
@@ -236,7 +236,9 @@ fn run_both(
     let bar = CampaignBar::new("compare", millis, runs, arguments.quiet);
     let show = |event: Event| match event {
         Event::StacksChecked => {
-            stacks.iter().for_each(|preset| warn_of_ineffective_settings(&preset.stack))
+            for preset in &stacks {
+                warn_of_ineffective_settings(&inputs.with_stack(preset.stack.clone()));
+            }
         }
         Event::Expensive(expensive) => cost::report(expensive, arguments.quiet),
         Event::Advanced(nanos) => bar.advance(nanos),
@@ -283,13 +285,13 @@ fn text(outcome: &Outcome) -> String {
     if !outcome.haste.is_empty() {
         let _ = writeln!(text, "{}\n", side_by_side("further figures", &outcome.haste));
     }
-    let shows_restore =
-        restore.iter().chain(&found.objectives).any(|figure| figure.objective.name == RESTORE_MEAN);
-    if shows_restore && let Some(sentence) = outcome.noticed.sentence() {
+    if let Some(sentence) =
+        outcome.times_to_restore().and_then(|means| outcome.noticed.sentence(means))
+    {
         let _ = writeln!(text, "{}", output::wrapped("", &sentence));
     }
-    if let Some(Compared { means: Some((first, second)), objective, .. }) = fallbacks {
-        let [first, second] = [first, second].map(|share| mean(Some(*share), objective));
+    if let Some(Compared { means: means @ [Some(_), Some(_)], objective, .. }) = fallbacks {
+        let [first, second] = means.map(|share| mean_in(share, objective.unit));
         let _ = writeln!(
             text,
             "fallback responses, which count as successes: first {first}, second {second}\n"
@@ -300,7 +302,7 @@ fn text(outcome: &Outcome) -> String {
             .objectives
             .iter()
             .filter(|compared| compared.better == wanted)
-            .map(|compared| compared.objective.name)
+            .map(|compared| compared.objective.name.as_str())
             .collect();
         if names.is_empty() { "nothing".to_owned() } else { names.join(", ") }
     };
@@ -363,7 +365,7 @@ fn text(outcome: &Outcome) -> String {
         "difference: second − first, with the 95 % interval of its test\n\
          p: permutation test, Holm-corrected for {} objectives; significant up to {LEVEL}\n\
          ahead: pairs in which the first : the second is better\n\
-         A censored time (never detected, never recovered) counts as the longest observed{few}",
+         ≥: runs ended before what they were to time{few}",
         found.objectives.len()
     );
     let _ = writeln!(text, "{}", paint(Style::Dim, &legend));
@@ -382,19 +384,19 @@ fn side_by_side(heading: &str, objectives: &[Compared]) -> String {
         "better",
     ]);
     for compared in objectives {
-        let (first, second) = compared.means.unzip();
-        let shown = compared
-            .difference
-            .map_or_else(String::new, |interval| difference_of(interval, compared.objective));
+        let [first, second] = compared.means;
+        let unit = compared.objective.unit;
+        let shown =
+            compared.difference.map_or_else(String::new, |interval| difference_of(interval, unit));
         let p = if compared.pairs == 0 {
             String::new()
         } else {
             format!("{:.4}", compared.p_corrected)
         };
         table.add_row([
-            headed(compared.objective).replace('\n', ", "),
-            mean(first, compared.objective),
-            mean(second, compared.objective),
+            crate::comparison::heading(&compared.objective).replace('\n', ", "),
+            mean_in(first, unit),
+            mean_in(second, unit),
             shown,
             p,
             format!("{}:{}", compared.ahead.0, compared.ahead.1),

@@ -19,7 +19,7 @@ Examples:
   hms query latest --table incidents --by kind --mean restore_s --format csv
 
 There is a row for each group and averaged column: rows of the group, count of values that are not null, their mean, its 95 % interval (low, \
-high), min and max. A plan can be queried while it runs.";
+high), min and max. Objectives are pooled as in a sweep. If censored_rows is above 0, the mean is a lower bound (≥). A plan can be queried while it runs.";
 
 /// Filters, groups and averages a table of results.
 #[derive(Debug, clap::Args)]
@@ -31,8 +31,8 @@ pub(crate) struct Arguments {
     /// The table of a plan or folder.
     #[arg(long, default_value = "runs", value_parser = FolderKind::all_tables())]
     table: String,
-    /// Counts only rows with COLUMN=VALUE; also != < <= > >=, or a condition as in a campaign's
-    /// `where`. Can be repeated.
+    /// Counts only rows with COLUMN=VALUE; also != < <= > >=, `COLUMN is null`, or a condition as in
+    /// a campaign's `where`. Can be repeated.
     #[arg(long = "where", value_name = "CONDITION")]
     filters: Vec<Filter>,
     /// Columns whose values make a group.

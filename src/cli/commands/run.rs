@@ -154,7 +154,7 @@ fn simulate(inputs: &Inputs, arguments: &Arguments) -> Result<run::Outcome, Fail
 
 /// Warns of inputs that are valid, but probably not what the user means.
 fn warn(inputs: &Inputs, quiet: bool) {
-    warn_of_ineffective_settings(inputs.stack());
+    warn_of_ineffective_settings(inputs);
     if !quiet {
         let checks = [plausibility::too_few_hosts, plausibility::hasty_supervision];
         for warning in checks.iter().flat_map(|check| check(inputs.scenario(), inputs.stack())) {

@@ -96,7 +96,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let stack = named.stack.as_deref().map(built_in::stack).transpose()?;
     let paths = Paths { scenario: &file, stack: stack.as_deref(), overrides: &named.overrides };
     let inputs = Inputs::load(&paths, Seed(named.seed), Detail::Changes)?;
-    warn_of_ineffective_settings(inputs.stack());
+    warn_of_ineffective_settings(&inputs);
     let Arguments { faults, strength, duration, quiet, .. } = *arguments;
     let problem = StressProblem::new(
         &inputs,

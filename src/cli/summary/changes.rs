@@ -40,7 +40,9 @@ pub(super) fn write(text: &mut String, scenario: &Scenario, outcome: &Outcome, v
         if view == View::Details {
             write_steps(text, change);
         } else if change.id >= ChangeId::OPTIMIZER {
-            write_detail(text, change.reason());
+            write_detail(text, &change.reason());
+        } else if change.flaw.is_none() {
+            write_detail(text, change.objection().unwrap_or_default());
         }
     }
     if changes.history.len() > listed {

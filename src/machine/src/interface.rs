@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use crate::change::{ChangeId, Instruction, Notice};
 use crate::planning::{Briefing, Plan};
-use crate::scripting::{Attachment, Outgoing, ScriptLog};
+use crate::scripting::{Attachment, Dequeued, Outgoing, ScriptLog};
 use crate::{
     AgentEvent, AgentId, Alert, Bytes, Call, CallEnd, CallId, CallOutcome, CallSite, Component,
     ConsensusEvent, Directory, Draw, Duration, FallbackResponse, Instant, NodeId, Probe, Purpose,
@@ -69,12 +69,23 @@ pub trait Machine: Clone {
         self.instruct(&Instruction::Planned(plan.proposal.clone()), cx);
     }
 
+    /// Whether the driver has to call [`Machine::dequeue`].
+    fn manages_queues(&self) -> bool {
+        false
+    }
+
+    /// Whether a worker takes up a request that has waited. If not, its caller gets a refusal.
+    fn dequeue(&mut self, _request: Dequeued, _cx: &mut Context<'_, Self::Message>) -> bool {
+        true
+    }
+
     /// Whether the driver has to call [`Machine::attach`].
     fn attaches(&self) -> bool {
         false
     }
 
-    /// What a response of a local agent carries to its caller's [`Context::attachment`].
+    /// What a response of a local agent carries to its caller's [`Context::attachment`]. A request
+    /// that has timed out or was reset has no such response.
     fn attach(
         &mut self,
         _response: Outgoing,

@@ -29,6 +29,17 @@ pub struct Outgoing {
     pub waiting: u32,
 }
 
+/// A request that has waited, and that a worker is about to take up.
+#[derive(Clone, Copy, Debug)]
+pub struct Dequeued {
+    /// The replica.
+    pub agent: AgentId,
+    /// From its admission until now.
+    pub waited: Duration,
+    /// The requests that wait behind it.
+    pub waiting: u32,
+}
+
 /// A line that a script has printed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Printed {

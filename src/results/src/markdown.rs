@@ -5,7 +5,8 @@
 const MARKS: [char; 9] = ['\\', '`', '*', '[', ']', '<', '>', '|', '~'];
 
 /// `text` for a heading, a paragraph or the cell of a table, on one line. What Markdown would take
-/// for a mark gets a backslash.
+/// for a mark gets a backslash, and a word joiner keeps a name such as `@team` from becoming a
+/// mention.
 pub fn plain(text: &str) -> String {
     let text = text
         .split(|letter: char| letter.is_whitespace() || letter.is_control())
@@ -32,6 +33,7 @@ pub fn plain(text: &str) -> String {
             plain.push('\\');
         }
         plain.push(letter);
+        plain.extend((letter == '@').then_some('\u{2060}'));
         before = letter;
     }
     plain
@@ -72,6 +74,7 @@ mod tests {
             ("one\n\n# two", "one # two"),
             ("# title", "\\# title"),
             ("1. first", "1\\. first"),
+            ("@team", "@\u{2060}team"),
             ("- item", "\\- item"),
             ("&lt;", "\\&lt;"),
         ] {

@@ -1,7 +1,7 @@
-//! The decisions on the path of a call: `permit`, `observe` and `retry` at its caller, and `admit`
-//! and `respond` at its server.
+//! The decisions on the path of a call: `permit`, `observe` and `retry` at its caller, and
+//! `admit`, `dequeue` and `respond` at its server.
 
-use hms_machine::scripting::{Attachment, Outgoing};
+use hms_machine::scripting::{Attachment, Dequeued, Outgoing};
 use hms_machine::{AgentId, CallEnd, CallOutcome, Duration, Instant, Priority};
 use rhai::{Array, Dynamic, Map};
 
@@ -85,13 +85,34 @@ impl Script {
         self.yes_or_no(Decision::Admit, fields, state, asker)
     }
 
-    /// What a replica attaches to a response.
+    /// Whether a worker takes up a request that has waited, or the replica refuses it.
+    ///
+    /// # Errors
+    /// If the function fails, or returns neither `true` nor `false`.
+    pub fn dequeue(
+        &self,
+        request: &Dequeued,
+        now: Instant,
+        state: &mut State,
+        asker: Asker<'_>,
+    ) -> Result<bool, ScriptError> {
+        let fields = map([
+            ("now", now.as_secs_f64().into()),
+            ("replica", (request.agent.index() as i64).into()),
+            ("waited", request.waited.as_secs_f64().into()),
+            ("waiting", i64::from(request.waiting).into()),
+        ]);
+        self.yes_or_no(Decision::Dequeue, fields, state, asker)
+    }
+
+    /// What a replica attaches to a response. `was_admitted`: whether `admit` has let its request in.
     ///
     /// # Errors
     /// If the function fails, or returns something else than a few numbers.
     pub fn respond(
         &self,
         response: &Outgoing,
+        was_admitted: bool,
         now: Instant,
         state: &mut State,
         asker: Asker<'_>,
@@ -100,6 +121,7 @@ impl Script {
             ("now", now.as_secs_f64().into()),
             ("replica", (response.agent.index() as i64).into()),
             ("outcome", outcome_name(response.outcome).into()),
+            ("admitted", was_admitted.into()),
             ("waited", response.waited.as_secs_f64().into()),
             ("took", response.elapsed.as_secs_f64().into()),
             ("waiting", i64::from(response.waiting).into()),
@@ -152,6 +174,29 @@ impl Script {
         asker: Asker<'_>,
     ) -> Result<(), ScriptError> {
         self.call(Decision::Observe, response.fields(), state, asker).map(drop)
+    }
+
+    /// Shows a caller that an attempt which it has routed will have no outcome.
+    ///
+    /// # Errors
+    /// If the function fails.
+    pub fn observe_cancelled(
+        &self,
+        (replica, sent): (AgentId, Instant),
+        now: Instant,
+        state: &mut State,
+        asker: Asker<'_>,
+    ) -> Result<(), ScriptError> {
+        let fields = map([
+            ("now", now.as_secs_f64().into()),
+            ("sent", sent.as_secs_f64().into()),
+            ("replica", (replica.index() as i64).into()),
+            ("outcome", "cancelled".into()),
+            ("attempts", 0_i64.into()),
+            ("left", 0.0.into()),
+            ("attached", Dynamic::UNIT),
+        ]);
+        self.call(Decision::Observe, fields, state, asker).map(drop)
     }
 
     /// The backoff before the next attempt; `None` if the call is given up.

@@ -13,6 +13,8 @@ pub enum Decision {
     Route,
     /// Whether a replica takes a request.
     Admit,
+    /// Whether a replica serves a request that has waited.
+    Dequeue,
     /// What a replica attaches to a response.
     Respond,
     /// Whether a caller sends an attempt.
@@ -25,18 +27,19 @@ pub enum Decision {
 
 impl Decision {
     /// All of them.
-    pub const ALL: [Decision; 8] = [
+    pub const ALL: [Decision; 9] = [
         Decision::Suspect,
         Decision::Recover,
         Decision::Route,
         Decision::Admit,
+        Decision::Dequeue,
         Decision::Respond,
         Decision::Permit,
         Decision::Observe,
         Decision::Retry,
     ];
 
-    /// Whether a script of 0.5 may have a helper of this name, which must stay one.
+    /// Whether a script of an earlier release may have a helper of this name, which must stay one.
     pub(crate) fn may_name_helper(self) -> bool {
         !matches!(self, Decision::Suspect | Decision::Recover | Decision::Route)
     }
@@ -48,6 +51,7 @@ impl Decision {
             Decision::Recover => "recover",
             Decision::Route => "route",
             Decision::Admit => "admit",
+            Decision::Dequeue => "dequeue",
             Decision::Respond => "respond",
             Decision::Permit => "permit",
             Decision::Observe => "observe",

@@ -198,7 +198,7 @@ impl Configuration {
     /// The same without the components in whose place its script decides.
     pub(crate) fn without_replaced(self: &Arc<Self>) -> Arc<Configuration> {
         let mut rest = Arc::clone(self);
-        if self.script_for(Decision::Admit).is_some() {
+        if self.script_for(Decision::Admit).or(self.script_for(Decision::Dequeue)).is_some() {
             Arc::make_mut(&mut rest).shedding.enabled = false;
         }
         if self.script_for(Decision::Permit).is_some() {

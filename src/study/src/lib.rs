@@ -5,7 +5,7 @@
 //! |---|---|
 //! | how trials run in parallel, and only once | [`trials`], [`runner`], [`cache`] |
 //! | when a change is worse or does harm, in any command | [`outcomes`] |
-//! | how two configurations are compared in each objective | [`paired_comparison`], [`objectives`] |
+//! | how runs become a figure, and two configurations are compared in it | [`pooling`], [`paired_comparison`] |
 //! | how a sweep is read, run, stored and queried | [`campaign`], [`query`] |
 //! | how the defaults of other systems are ranked | [`presets`] |
 
@@ -16,7 +16,7 @@ pub mod noticed;
 pub mod objectives;
 pub mod outcomes;
 pub mod paired_comparison;
-mod pooling;
+pub mod pooling;
 pub mod presets;
 pub mod query;
 pub mod remedies;

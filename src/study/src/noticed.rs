@@ -1,19 +1,16 @@
-//! Leaves out of a comparison the faults that users notice on neither side.
+//! The faults that users notice on neither side of a comparison.
 //!
-//! Such a fault has a time to restore service of 0, and would dilute both means. So the mean of
-//! every run, on both sides, is divided by the same number: the share of faults that users notice
-//! on some side. That changes no ratio, rank or test, so a side cannot get ahead by letting users
-//! notice more faults.
+//! Such a fault has a time to restore service of 0, and dilutes both means. So a comparison also
+//! gives them divided by the share of faults that users notice on some side. That changes no ratio,
+//! rank or test. It is no objective, since it depends on both sides.
 
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::Path;
 
-use hms_trial::ObjectiveKind;
 use polars::prelude::*;
 
-/// The objective to which this applies.
-pub const RESTORE_MEAN: &str = ObjectiveKind::RestoreMean.name();
+use crate::units::time_text;
 
 /// How many faults of paired runs users have noticed.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -57,13 +54,15 @@ impl Noticed {
         if self.left_out == 0 { mean } else { mean / self.share }
     }
 
-    /// Says what is left out, if anything is.
-    pub fn sentence(&self) -> Option<String> {
+    /// Gives the mean times to restore service of both sides without the faults that are left out,
+    /// if any are.
+    pub fn sentence(&self, means: [f64; 2]) -> Option<String> {
         let Noticed { faults, left_out, .. } = *self;
+        let [first, second] = means.map(|mean| time_text(self.undiluted(mean)));
         (left_out > 0).then(|| {
             format!(
-                "The mean time to restore service leaves out {left_out} of {faults} faults, which \
-                 users noticed on neither side."
+                "Users noticed {left_out} of {faults} faults on neither side. Without these, the \
+                 mean time to restore service is {first} → {second}."
             )
         })
     }

@@ -4,20 +4,17 @@
 //! random numbers). Each objective gets the mean difference with the test and the interval of
 //! [`crate::outcomes::difference`].
 //!
-//! If only one side gives a value in a pair, it is compared with what the absence means on the
-//! other ([`hms_trial::Missing`]): a censored time counts as the longest that was seen on
-//! either side, so a side never looks better because something was not measured.
+//! What a pair counts as is defined by [`crate::pooling`].
 //!
 //! **Contract.** An objective is called better or worse only by the corrected p-value.
 
 use hms_evolve::proof::bootstrap::Interval;
 use hms_evolve::proof::normal;
-use hms_trial::Definition;
+use hms_trial::{Definition, Figure};
 
-use crate::objectives::assumed;
-use crate::outcomes::difference::{LEVEL, Question, answer, pairs_min};
-use crate::pooling::{Pool, Reading, is_censored};
-use crate::statistics::{CONFIDENCE, Estimate, estimate};
+use crate::outcomes::difference::{Difference, LEVEL, Question, answer, pairs_min};
+use crate::pooling::{Contrast, Observation, Pair, loss};
+use crate::statistics::Estimate;
 use crate::trials::{Measured, value_of};
 
 /// If more pairs than this would be needed, no number is given.
@@ -40,10 +37,10 @@ pub enum Better {
 #[derive(Clone, Debug)]
 pub struct Compared {
     /// The objective that is compared.
-    pub objective: &'static Definition,
-    /// Means over the pairs that count.
-    pub means: Option<(Estimate, Estimate)>,
-    /// Second minus first.
+    pub objective: Figure,
+    /// Both sides, pooled over the pairs in which no run has failed.
+    pub means: [Option<Estimate>; 2],
+    /// Second minus first. An end may be [infinite](Contrast::in_unit).
     pub difference: Option<Interval>,
     /// The p-value: probability of such a difference if there were none, two-sided.
     pub p: f64,
@@ -63,33 +60,89 @@ pub struct Compared {
     pub pairs_needed: Option<u64>,
 }
 
+impl Compared {
+    /// Both [means](Compared::means), if both sides had something to measure.
+    pub fn both(&self) -> Option<(Estimate, Estimate)> {
+        self.means[0].zip(self.means[1])
+    }
+}
+
+/// What one side's run has measured of a figure.
+#[derive(Clone, Copy, Debug)]
+pub enum Entry {
+    /// The run has failed.
+    Failed,
+    /// It has ended well.
+    Ended {
+        /// What it counts as.
+        observation: Option<Observation>,
+        /// Whether it gives a value of its own.
+        has_value: bool,
+    },
+}
+
+impl Entry {
+    /// That of an objective in a run.
+    pub fn of(objective: &Definition, run: &Measured) -> Entry {
+        let Ok(values) = run else { return Entry::Failed };
+        let observation = Observation::of(objective.kind, values);
+        // No mistake is a rate of zero, and so a value.
+        let is_rate = objective.observed == hms_trial::Observable::TimeBetweenMistakes;
+        let has_value = value_of(run, objective.kind).is_some() || is_rate && observation.is_some();
+        Entry::Ended { observation, has_value }
+    }
+
+    /// That of a further figure in a run that has ended well.
+    pub fn of_further(value: Option<f64>) -> Entry {
+        Entry::Ended { observation: value.map(Observation::plain), has_value: value.is_some() }
+    }
+}
+
 /// Compares many with one in these objectives: the results of each on the same seeds, in the same
-/// order. The outer list is that of `others`. P-values are corrected for the number of all these
-/// questions together, since with many questions some difference looks significant by chance.
+/// order. The outer list is that of `others`. All questions are [asked together](together).
 pub fn against(
     base: &[&Measured],
     others: &[Vec<&Measured>],
     objectives: &[&'static Definition],
 ) -> Vec<Vec<Compared>> {
+    let mut asked = Vec::new();
+    for other in others {
+        for &objective in objectives {
+            let pair = |(first, second): (&&Measured, &&Measured)| {
+                [first, second].map(|run| Entry::of(objective, run))
+            };
+            asked.push((objective.into(), base.iter().zip(other).map(pair).collect()));
+        }
+    }
+
+    let mut found = together(asked).into_iter();
+    others.iter().map(|_| found.by_ref().take(objectives.len()).collect()).collect()
+}
+
+/// Compares two sides in each of some figures, given their runs pair by pair. P-values are corrected
+/// for the number of these questions, since with many some difference looks significant by chance.
+pub fn together(asked: Vec<(Figure, Vec<[Entry; 2]>)>) -> Vec<Compared> {
     let mut found = Vec::new();
     let mut questions = Vec::new();
-    for other in others {
-        let (row, asked): (Vec<_>, Vec<_>) =
-            objectives.iter().map(|objective| compared(objective, base, other)).unzip();
-        found.push(row);
-        questions.extend(asked);
+    for (figure, entries) in asked {
+        let (compared, contrast, question) = compared(figure, &entries);
+        found.push((compared, contrast));
+        questions.push(question);
     }
-    for (compared, difference) in found.iter_mut().flatten().zip(answer(&questions)) {
-        compared.difference = difference.interval.map(|found| match compared.pairs {
+
+    let conclude = |((mut compared, contrast), difference): ((Compared, Contrast), Difference)| {
+        let rise = difference.interval.map(|found| match compared.pairs {
             1 => Interval { low: found.estimate, high: found.estimate, ..found },
             _ => found,
         });
+        compared.difference = rise.map(|rise| contrast.in_unit(rise));
         compared.p = difference.p;
         compared.p_corrected = difference.p_corrected;
-        compared.better = verdict(compared);
-        compared.pairs_needed = pairs_needed(compared, questions.len());
-    }
-    found
+        compared.better = rise.map_or(Better::Inconclusive, |rise| verdict(&compared, rise));
+        compared.pairs_needed = pairs_needed(&compared, questions.len());
+        compared
+    };
+    found.into_iter().zip(answer(&questions)).map(conclude).collect()
 }
 
 /// On how many pairs a difference of this size would be significant: its distance from zero, in
@@ -108,85 +161,66 @@ fn pairs_needed(compared: &Compared, comparisons: usize) -> Option<u64> {
     (pairs <= PAIRS_MAX).then_some(pairs as u64)
 }
 
-/// The means and counts of an objective, still without a verdict, and the question whose answer
-/// gives the verdict.
-fn compared(
-    objective: &'static Definition,
-    first: &[&Measured],
-    second: &[&Measured],
-) -> (Compared, Question) {
-    let runs = first.iter().zip(second);
-    let place = objective.kind.index();
+/// The pools and counts of a figure, still without a verdict, and the question whose answer gives
+/// the verdict.
+fn compared(figure: Figure, entries: &[[Entry; 2]]) -> (Compared, Contrast, Question) {
+    let mut pairs: Vec<Pair> = Vec::new();
+    let mut alone = (0, 0);
+    for entry in entries {
+        let [first_has, second_has] =
+            entry.map(|side| matches!(side, Entry::Ended { has_value: true, .. }));
+        alone.0 += usize::from(first_has && !second_has);
+        alone.1 += usize::from(second_has && !first_has);
 
-    // Nothing is assumed for a missing value here, so the length of a run does not matter.
-    let pools = [first, second].map(|side| {
-        let mut pool = Pool::new(0.0);
-        side.iter().filter_map(|run| run.as_ref().ok()).for_each(|run| pool.add(run));
-        pool
-    });
-    let is_pooled = pools.iter().all(|pool| pool.has_totals(place));
-    let read = |run: &Measured, side: usize| {
-        if is_pooled {
-            return pools[side].read(place, run.as_ref().ok()?);
+        if let [Entry::Ended { observation: first, .. }, Entry::Ended { observation: second, .. }] =
+            *entry
+        {
+            pairs.push([first, second]);
         }
-        let value = value_of(run, objective.kind)?;
-        Some(Reading { value, is_censored: is_censored(place, run.as_ref().ok()?) })
-    };
-    let values: Vec<[Option<f64>; 2]> = runs
-        .clone()
-        .map(|(first, second)| [read(first, 0), read(second, 1)].map(|one| Some(one?.value)))
-        .collect();
-    let longest = values.iter().flatten().flatten().copied().fold(0.0, f64::max);
-    let assumed_in = |run: &Measured| assumed(objective, run.as_ref().ok()?, longest);
-    let mut pairs: Vec<(f64, f64)> = Vec::new();
-    for ((first_run, second_run), given) in runs.zip(&values) {
-        pairs.extend(match *given {
-            [Some(first), Some(second)] => Some((first, second)),
-            [Some(first), None] => assumed_in(second_run).map(|second| (first, second)),
-            [None, Some(second)] => assumed_in(first_run).map(|first| (first, second)),
-            [None, None] => None,
-        });
     }
-    let sign = if objective.maximise { 1.0 } else { -1.0 };
-    let gains = pairs.iter().map(|(first, second)| sign * (second - first));
-    let first_ahead = gains.clone().filter(|gain| *gain < 0.0).count();
-    let second_ahead = gains.filter(|gain| *gain > 0.0).count();
-    let (of_first, of_second): (Vec<f64>, Vec<f64>) = pairs.iter().copied().unzip();
-    let mean = |values: &[f64], side: usize| {
-        let runs = [first, second][side].iter();
-        let failed = runs.clone().filter(|run| run.is_err()).count();
-        let censored = runs.filter_map(|run| read(run, side)).filter(|one| one.is_censored).count();
-        let mean = Estimate { failed, censored, ..estimate(values, CONFIDENCE)? };
-        Some(if is_pooled { pools[side].complete(place, mean) } else { mean })
+
+    // The tables of earlier releases lack the length of a run, so the longest time stands for it.
+    let finite = pairs.iter().flatten().flatten().map(|one| one.value).filter(|v| v.is_finite());
+    if let Some(longest) = finite.reduce(f64::max) {
+        pairs.iter_mut().flatten().flatten().for_each(|one| one.value = one.value.min(longest));
+    }
+
+    let contrast = Contrast::of(figure.observed(), &pairs);
+    let values: Vec<(f64, f64)> = pairs.iter().filter_map(|pair| contrast.values(*pair)).collect();
+    let ahead = |side: usize| {
+        let losses = |pair: &Pair| Some([pair[0]?, pair[1]?].map(|one| loss(&figure, one.value)));
+        pairs.iter().filter_map(losses).filter(|losses| losses[side] < losses[1 - side]).count()
     };
+    let estimate = |side: usize| {
+        let failed = entries.iter().filter(|entry| matches!(entry[side], Entry::Failed)).count();
+        Some(Estimate { failed, ..contrast.pools[side].estimate()? })
+    };
+
     let compared = Compared {
-        objective,
-        means: mean(&of_first, 0).zip(mean(&of_second, 1)),
+        means: [estimate(0), estimate(1)],
         difference: None,
         p: 1.0,
         p_corrected: 1.0,
-        pairs: pairs.len(),
-        ahead: (first_ahead, second_ahead),
-        alone: (
-            values.iter().filter(|pair| matches!(pair, [Some(_), None])).count(),
-            values.iter().filter(|pair| matches!(pair, [None, Some(_)])).count(),
-        ),
+        pairs: values.len(),
+        ahead: (ahead(0), ahead(1)),
+        alone,
         better: Better::Inconclusive,
         pairs_needed: None,
+        objective: figure,
     };
-    (compared, Question::rise(&pairs))
+    (compared, contrast, Question::rise(&values))
 }
 
-fn verdict(compared: &Compared) -> Better {
-    let Some(difference) = compared.difference else { return Better::Inconclusive };
+/// The verdict on a `rise` of the observed values from the first side to the second.
+fn verdict(compared: &Compared, rise: Interval) -> Better {
     if compared.ahead == (0, 0) {
         // A side that never gives a value is not the same as one that gives the longest time that
         // was seen.
         return if compared.alone == (0, 0) { Better::Same } else { Better::Inconclusive };
     }
-    let is_significant = compared.p_corrected <= LEVEL;
-    let favours_second = (difference.estimate > 0.0) == compared.objective.maximise;
-    match (is_significant, favours_second) {
+
+    let falls_with_value = loss(&compared.objective, 1.0) < loss(&compared.objective, 0.0);
+    match (compared.p_corrected <= LEVEL, (rise.estimate > 0.0) == falls_with_value) {
         (false, _) => Better::Inconclusive,
         (true, true) => Better::Second,
         (true, false) => Better::First,

@@ -2,8 +2,8 @@
 
 use hms_trial::ObjectiveKind;
 
-use crate::statistics::{CONFIDENCE, Estimate, estimate};
-use crate::trials::Measured;
+use crate::statistics::Estimate;
+use crate::trials::{Measured, pool_of};
 use crate::verdict::{Judged, Target, judge_mean};
 
 /// The objective that says which share of a scenario's own objectives a run has met.
@@ -17,9 +17,7 @@ pub fn judged(share_met: Estimate) -> Judged {
 
 /// The mean share of objectives that runs have met; `None` if their scenarios have none.
 pub fn share_met(runs: &[Measured]) -> Option<Estimate> {
-    let values: Vec<f64> =
-        runs.iter().flatten().filter_map(|run| ObjectiveKind::SlosKept.value_in(run)).collect();
-    estimate(&values, CONFIDENCE)
+    pool_of(ObjectiveKind::SlosKept, runs).estimate()
 }
 
 #[cfg(test)]

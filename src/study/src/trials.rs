@@ -11,6 +11,7 @@ use hms_sim::kernel::RunError;
 use hms_stack::Configuration;
 use hms_trial::{ObjectiveKind, Outcome, Progress, Trial};
 
+use crate::pooling::Pool;
 use crate::runner::Runner;
 
 /// The results of one seed: every objective in the order of [`hms_trial::DEFINITIONS`], or the
@@ -20,6 +21,11 @@ pub type Measured = Result<Vec<Option<f64>>, String>;
 /// The value of an objective in a run; `None` if the run failed or gave no number for it.
 pub fn value_of(run: &Measured, kind: ObjectiveKind) -> Option<f64> {
     kind.value_in(run.as_ref().ok()?).filter(|value| !value.is_nan())
+}
+
+/// The pool of an objective over those of these runs that have ended well.
+pub fn pool_of(kind: ObjectiveKind, runs: &[Measured]) -> Pool {
+    Pool::of(kind, runs.iter().flatten().map(Vec::as_slice))
 }
 
 /// Progress of the trials, reported from any thread.

@@ -71,7 +71,8 @@ pub use incidents::{
 };
 pub use literal::literal;
 pub use objectives::{
-    DEFINITIONS, Definition, Figure, Missing, Objective, ObjectiveKind, Scaling, Unit,
+    Censoring, DEFINITIONS, Definition, Figure, Loophole, Missing, Objective, ObjectiveKind,
+    Observable, Scaling, Unit,
 };
 pub use overdue::omitted_requests;
 pub use prepared::Prepared;

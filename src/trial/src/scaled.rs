@@ -240,13 +240,19 @@ impl Scale {
         &'a self,
         outcome: &'a Outcome,
     ) -> impl Iterator<Item = Option<f64>> + 'a {
-        outcome.objectives.iter().map(|objective| {
-            objective.value.map(|value| match objective.definition.scaling {
-                Scaling::Throughput => value * self.divisor,
-                Scaling::Latency => self.real_seconds(value),
-                Scaling::Unscaled => value,
-            })
-        })
+        let real = |objective: &crate::Objective| {
+            objective.value.map(|value| self.at_full_size(value, objective.definition.scaling))
+        };
+        outcome.objectives.iter().map(real)
+    }
+
+    /// The value that a figure at this scale stands for.
+    pub fn at_full_size(&self, value: f64, scaling: Scaling) -> f64 {
+        match scaling {
+            Scaling::Throughput => value * self.divisor,
+            Scaling::Latency => self.real_seconds(value),
+            Scaling::Unscaled => value,
+        }
     }
 
     /// The figures of each entry in an outcome at this scale, with the latencies that they stand for.

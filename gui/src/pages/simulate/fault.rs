@@ -58,7 +58,7 @@ impl FaultView {
             return;
         };
         let area = headline(ui, area, &fault.sentence());
-        let area = super::warn_of_quorum(ui, area, run);
+        let area = super::warn_of_run(ui, area, run);
         let (main, list) = split_left(area, area.width() - LIST_WIDTH - GAP);
         let (upper, lower) = split_top(main, (0.44 * main.height()).clamp(250.0, 380.0));
         let [from, until] = phases::span(fault);

@@ -64,7 +64,7 @@ impl SimulatePage {
             return self.fault.ui(ui, area, run, view, commands);
         }
         let area = headline(ui, area, view.sentence().unwrap_or_default());
-        let area = warn_of_quorum(ui, area, run);
+        let area = warn_of_run(ui, area, run);
         if view.tab == Tab::Figures {
             let mut card = card(ui, area, "figures");
             card.horizontal(|ui| tabs_ui(ui, view, commands));
@@ -200,10 +200,15 @@ impl SimulatePage {
     }
 }
 
-/// Warns as the command does if a run has lost its quorum, and returns the rest of the area.
-fn warn_of_quorum(ui: &mut Ui, area: Rect, run: &RunView) -> Rect {
-    warn(ui, area, run.chronicle.lost_quorum.as_deref().as_slice())
+/// Warns as the command does of a lost quorum and of idle settings, and returns the rest of the area.
+fn warn_of_run(ui: &mut Ui, area: Rect, run: &RunView) -> Rect {
+    let idle = run.warnings.iter().take(WARNINGS_SHOWN).map(|text| format!("Warning: {text}."));
+    let warnings: Vec<String> = run.chronicle.lost_quorum.iter().cloned().chain(idle).collect();
+    warn(ui, area, &warnings.iter().map(String::as_str).collect::<Vec<_>>())
 }
+
+/// More warnings than these would leave no room for the run.
+const WARNINGS_SHOWN: usize = 3;
 
 /// Where the map, the side and the charts stand.
 fn places(area: Rect) -> [Rect; 3] {

@@ -257,8 +257,8 @@ fn figures_ui(ui: &mut Ui, runs: &PolicyRuns) {
 }
 
 fn figure_ui(ui: &mut Ui, figure: &Compared) {
-    let Some((built_in, own)) = figure.means else { return };
-    let objective = Objective::from(figure.objective.kind);
+    let Some((built_in, own)) = figure.both() else { return };
+    let objective = Objective::from(figure.objective.clone());
     let colors = Colors::of(ui);
     let color = match figure.better {
         Better::First => colors.warn,
@@ -278,7 +278,7 @@ fn figure_ui(ui: &mut Ui, figure: &Compared) {
 
     let name = titles::of_objective(&objective);
     ui.label(match figure.objective.kind {
-        ObjectiveKind::LatencyAllP99 => format!("{name} of all requests"),
+        Some(ObjectiveKind::LatencyAllP99) => format!("{name} of all requests"),
         _ if has_long_unit => format!("{name} {unit}"),
         _ => name,
     });

@@ -143,7 +143,13 @@ pub(super) fn sheet(shown: &RunView, other: &RunView, rows: &[Row]) -> Sheet {
 /// A difference with the ends of its interval.
 fn interval(found: Interval, unit: Unit) -> String {
     let of = |value| figure(Some(value), unit);
-    if found.low == found.high {
+    if found.low.is_infinite() || found.high.is_infinite() {
+        match (found.low.is_finite(), found.high.is_finite()) {
+            (true, _) => format!("at least {}", of(found.low)),
+            (_, true) => format!("at most {}", of(found.high)),
+            _ => NOTHING.to_owned(),
+        }
+    } else if found.low == found.high {
         of(found.estimate)
     } else {
         format!("{} ({} to {})", of(found.estimate), of(found.low), of(found.high))
@@ -154,6 +160,9 @@ fn interval(found: Interval, unit: Unit) -> String {
 fn shown(estimate: Option<Estimate>, unit: Unit) -> String {
     let Some(estimate) = estimate else { return NOTHING.to_owned() };
     let mean = figure(Some(estimate.mean), unit);
+    if estimate.censored > 0 {
+        return format!("at least {mean}");
+    }
     estimate
         .half_width
         .map_or_else(|| mean.clone(), |half| format!("{mean} ± {}", figure(Some(half), unit)))

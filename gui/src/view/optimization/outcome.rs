@@ -136,8 +136,7 @@ fn sentence(result: &StoredResult) -> Option<String> {
     let mut rest = String::new();
     for measured in &findings.objectives {
         let name = label(measured.objective.column());
-        let [before, after] =
-            [measured.baseline, measured.optimized].map(|value| measured.objective.text(value));
+        let [before, after] = measured.texts();
         let verb = if measured.optimized < measured.baseline { "cut" } else { "raise" };
         let change = format!("{verb}{ending} the {name} from {before} to {after}");
         match measured.finding {

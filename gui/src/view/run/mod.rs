@@ -43,6 +43,8 @@ pub struct RunView {
     pub story: Story,
     /// Error rate, latency, time to detect and time to restore service.
     pub figures: [Figure; 4],
+    /// What its files say that cannot have its effect.
+    pub warnings: Vec<String>,
     /// Its pushes of configuration.
     pub pushes: Vec<Push>,
     /// Its error rate in percent by seconds, and the time over which that is smoothed.
@@ -213,6 +215,7 @@ impl RunView {
         let series = chronicle.columns.iter().map(|column| pyramid(&column.values)).collect();
         let kinds = kinds(&chronicle);
         let pushes = pushes::pushes(&chronicle);
+        let warnings = hms_inputs::effects::warnings::of_inputs(&chronicle.inputs);
         let label = name::label(&chronicle.inputs, &origin);
         let services = chronicle
             .inputs
@@ -230,6 +233,7 @@ impl RunView {
             configuration,
             assumptions: chronicle.inputs.stated_scenario().assumptions(chronicle.inputs.seed()),
             story: Story::of(&chronicle, &pushes),
+            warnings,
             pushes,
             learning: chronicle.picture.learning_curve(),
             figures: figures::figures(&chronicle),

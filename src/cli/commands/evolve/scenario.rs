@@ -68,7 +68,7 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     let paths = Paths { scenario: file, stack: stack.as_deref(), overrides: &arguments.overrides };
     let seed = arguments.seed.map_or(scenario::DEFAULT_SEED, Seed);
     let inputs = Inputs::load(&paths, seed, Detail::Changes)?;
-    warn_of_ineffective_settings(inputs.stack());
+    warn_of_ineffective_settings(&inputs);
     let baseline = scenario::baseline_name(&inputs, arguments.from.as_deref());
     let request = Request {
         objectives: arguments.objective.clone(),
@@ -95,7 +95,8 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
 }
 
 pub(super) fn warn_of_plan(plan: &SearchPlan) {
-    for warning in plan.start_warning().into_iter().chain(plan.budget_warning()) {
+    let warnings = plan.start_warning().into_iter().chain(plan.budget_warning());
+    for warning in warnings.chain(plan.loophole_warnings()) {
         output::hint(&format!("warning: {warning}"));
     }
 }

@@ -273,8 +273,7 @@ fn rank_presets(arguments: &Arguments, scenario: &Path) -> Result<(), Failure> {
     }
     let planned = seeds.len();
     let seeds: Vec<Seed> = finished.into_iter().map(|place| seeds[place]).collect();
-    let horizon = inputs.scenario().run.duration.as_secs_f64();
-    let ranked = rank(&presets, &seeds, &measured, objective, horizon);
+    let ranked = rank(&presets, &seeds, &measured, objective);
     let ranking = Ranking {
         scenario,
         inputs,
@@ -533,7 +532,9 @@ fn verdict(name: &str, found: &Ranked) -> String {
         return paint(Style::Bad, "every run failed");
     }
     let shown = |hurt: &hms_study::presets::Hurt| match hurt.difference {
-        Some(found) => format!("{} {}", hurt.objective.name, difference_of(found, hurt.objective)),
+        Some(found) => {
+            format!("{} {}", hurt.objective.name, difference_of(found, hurt.objective.unit))
+        }
         None => format!("{} (no value)", hurt.objective.name),
     };
     let all: Vec<String> = found.hurts.iter().map(shown).collect();
@@ -554,7 +555,7 @@ fn difference(compared: &Compared) -> String {
     let mark = if [Better::First, Better::Second].contains(&compared.better) { " !" } else { "" };
     compared
         .difference
-        .map_or_else(String::new, |found| difference_of(found, compared.objective) + mark)
+        .map_or_else(String::new, |found| difference_of(found, compared.objective.unit) + mark)
 }
 
 fn ends_of(found: Option<Interval>) -> [Option<f64>; 3] {

@@ -9,7 +9,6 @@ use hms_inputs::shell::quoted;
 use hms_lab::sweep::{self, Event, Outcome, Shortfall};
 use hms_study::campaign::distributed::Slice;
 use hms_study::campaign::{self, Campaign};
-use hms_study::presets;
 
 use crate::built_in::{self, Kind};
 use crate::failure::Failure;
@@ -221,8 +220,7 @@ fn useful_next(campaign: &Campaign, outcome: &Outcome, arguments: &Arguments) ->
 
     // The sweep ranks by its first objective, so the test is of that one too.
     let objective = (campaign.objectives.first())
-        .and_then(|figure| presets::objective(&figure.name))
-        .map(|definition| format!(" --objective {}", definition.name))
+        .map(|figure| format!(" --objective {}", quoted(&figure.name)))
         .unwrap_or_default();
 
     let with_baseline = |place: &usize| Some((summary.configurations[*place].baseline?, *place));

@@ -4,6 +4,8 @@
 //! [`hms_settings::effects`] knows what other parameters rule out. Here that is joined with the
 //! overrides and the scenario.
 
+pub mod warnings;
+
 use std::path::Path;
 
 use hms_scenario::model::{CallPolicy, Scenario};
@@ -18,11 +20,11 @@ pub use hms_settings::effects::dependencies::{self, idle};
 
 /// A parameter without effect.
 #[derive(Clone, Debug, PartialEq)]
-pub struct NoEffect {
+struct NoEffect {
     /// The parameter.
-    pub name: &'static str,
+    name: &'static str,
     /// Why, and what would give it one.
-    pub because: String,
+    because: String,
 }
 
 /// Parameters of retries that need a caller which retries.
@@ -41,14 +43,14 @@ pub fn no_effect(stack: &Configuration, scenarios: &[&Scenario], name: &str) -> 
 }
 
 /// The parameters that a configuration changes or that its overrides set, and that have no effect.
-pub fn changed_without_effect(stack: &Configuration, scenarios: &[&Scenario]) -> Vec<NoEffect> {
+fn changed_without_effect(stack: &Configuration, scenarios: &[&Scenario]) -> Vec<NoEffect> {
     // The built-in stack of a real system states its defaults for mechanisms that are off, too.
     // They are not changes of the user's.
     let built_in = stack
         .systems
-        .last()
-        .and_then(|system| StackSource::named(Path::new(""), system).ok()?.read().ok());
-    let inherited = built_in.map(|files| parameters(files.configuration())).unwrap_or_default();
+        .iter()
+        .filter_map(|system| StackSource::named(Path::new(""), system).ok()?.read().ok());
+    let inherited: Vec<_> = built_in.flat_map(|files| parameters(files.configuration())).collect();
     // So does the imported stack of a system that does not retry, for its backoff.
     let keeps_backoff = !stack.systems.is_empty() && stack.retry.attempts == 1;
     let is_changed = |parameter: &(Tunable, Value)| {
@@ -65,7 +67,7 @@ pub fn changed_without_effect(stack: &Configuration, scenarios: &[&Scenario]) ->
 }
 
 /// The settings of a configuration's overrides that have no effect, because their mechanism is off.
-pub fn overrides_without_effect(stack: &Configuration) -> Vec<NoEffect> {
+fn overrides_without_effect(stack: &Configuration) -> Vec<NoEffect> {
     let mut found = Vec::new();
     for table in stack.overrides.tables() {
         let merged = stack.with_settings(&table.settings);

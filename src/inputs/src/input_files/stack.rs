@@ -85,16 +85,18 @@ impl StackSource {
         match self {
             StackSource::File(path) => Ok(stack_text_at(path, read(path)?)),
             StackSource::BuiltIn(name) => {
-                let text = built_in_stacks().find(|(known, _)| known == name).map(|(_, text)| text);
                 let missing = || InputError::Read {
                     path: name.into(),
                     source: std::io::ErrorKind::NotFound.into(),
                 };
-                let text = text.ok_or_else(missing)?.to_owned();
+                let mut files = FILES.iter();
+                let (path, text) = files
+                    .find(|(path, _)| built_in_name(path) == Some(name))
+                    .ok_or_else(missing)?;
                 Ok(StackText {
-                    name: format!("{BUILT_IN_FOLDER}{name}.toml"),
+                    name: (*path).to_owned(),
                     identity: format!("{BUILT_IN}{name}"),
-                    text,
+                    text: (*text).to_owned(),
                 })
             }
         }
@@ -133,11 +135,12 @@ pub fn parse_stack(file: &str, text: &str) -> Result<Configuration, InputError> 
 
 /// The name and the text of every built-in stack.
 pub fn built_in_stacks() -> impl Iterator<Item = (&'static str, &'static str)> {
-    FILES.iter().filter_map(|(path, text)| {
-        let name = path.strip_prefix(BUILT_IN_FOLDER)?.strip_suffix(".toml")?;
-        // Stacks in subfolders belong to single scenarios.
-        (!name.contains('/')).then_some((name, *text))
-    })
+    FILES.iter().filter_map(|(path, text)| Some((built_in_name(path)?, *text)))
+}
+
+/// The name of a built-in file, if it is a stack. Its subfolder is no part of it.
+fn built_in_name(path: &str) -> Option<&str> {
+    path.strip_prefix(BUILT_IN_FOLDER)?.strip_suffix(".toml")?.rsplit('/').next()
 }
 
 /// A text as the content of the file at `path`, which need not exist. Paths in it are relative to

@@ -93,7 +93,8 @@ impl Means {
 /// The title of a figure, and the factor and the unit with which a chart shows it.
 fn describe(column: &str) -> (String, (f64, &'static str)) {
     let of_load = column.strip_prefix("load.").and_then(|rest| rest.rsplit_once('.'));
-    match (Objective::named(of_load.map_or(column, |(_, objective)| objective)), of_load) {
+    let name = of_load.map_or(column, |(_, objective)| objective);
+    match (ObjectiveKind::named(name).map(Objective::from), of_load) {
         (Some(objective), None) => (titles::of_objective(&objective), objective.axis()),
         (Some(objective), Some((load, _))) => {
             (format!("{} of {load}", titles::of_objective(&objective)), objective.axis())

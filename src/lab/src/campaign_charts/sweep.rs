@@ -13,7 +13,6 @@ use hms_results::Columns;
 use hms_results::plots::{CURVE_COLORS, Chart, ChartCurve, HeatMap};
 use hms_search::Objective;
 use hms_study::campaign::{CONFIGURATIONS, Factor, Layout, SweepError};
-use hms_study::noticed::RESTORE_MEAN;
 use hms_study::presets::JUDGED;
 use hms_study::slos;
 
@@ -99,7 +98,11 @@ pub fn sweep_charts_with(folder: &Path, axes: &Axes) -> Result<Vec<NamedChart>, 
 /// The figures of a sweep's campaign, or else the main ones.
 fn columns(layout: &Layout) -> Vec<&str> {
     if layout.objectives.is_empty() {
-        return [RESTORE_MEAN].into_iter().chain(JUDGED).chain([slos::SHARE_MET]).collect();
+        return [hms_trial::ObjectiveKind::RestoreMean.name()]
+            .into_iter()
+            .chain(JUDGED)
+            .chain([slos::SHARE_MET])
+            .collect();
     }
     layout.objectives.iter().map(String::as_str).collect()
 }
@@ -111,7 +114,11 @@ fn measured(layout: &Layout, table: &Columns) -> Vec<Means> {
 
 /// The objectives of a sweep's campaign, or else the main ones.
 pub fn sweep_objectives(layout: &Layout) -> Vec<Objective> {
-    columns(layout).into_iter().filter_map(Objective::named).collect()
+    columns(layout)
+        .into_iter()
+        .filter_map(Objective::named)
+        .filter(|one| one.kind().is_some())
+        .collect()
 }
 
 fn make_logarithmic(chart: &mut Chart, wanted: [bool; 2]) -> Result<(), ChartError> {

@@ -6,10 +6,11 @@ mod report;
 use hms_inputs::{InputError, Inputs};
 use hms_machine::Seed;
 use hms_study::noticed::Noticed;
+use hms_study::objectives::{among, figure};
 use hms_study::outcomes::Setback;
-use hms_study::presets::{self, JUDGED, Preset, objective};
+use hms_study::presets::{self, JUDGED, Preset};
 use hms_study::trials::Step;
-use hms_trial::{DEFINITIONS, Definition, ObjectiveKind};
+use hms_trial::{DEFINITIONS, Figure, ObjectiveKind};
 use serde_json::Value;
 
 use crate::Stop;
@@ -35,11 +36,11 @@ pub enum Objectives {
     /// Every objective.
     All,
     /// These, in this order.
-    Named(Vec<&'static Definition>),
+    Named(Vec<Figure>),
 }
 
 impl Objectives {
-    /// The these objectives, each once; the default ones if there is no name.
+    /// These objectives or further figures, each once; the default ones if there is no name.
     ///
     /// # Errors
     /// [`Error::UnknownObjective`].
@@ -47,23 +48,32 @@ impl Objectives {
         if names.is_empty() {
             return Ok(Objectives::Default);
         }
-        let mut found: Vec<&'static Definition> = Vec::new();
+        let mut found = Vec::new();
         for name in names {
-            let definition =
-                objective(name).ok_or_else(|| Error::UnknownObjective(name.clone()))?;
-            if !found.iter().any(|other| other.name == definition.name) {
-                found.push(definition);
+            let figure = figure(name).ok_or_else(|| Error::UnknownObjective(name.clone()))?;
+            if !found.contains(&figure) {
+                found.push(figure);
             }
         }
         Ok(Objectives::Named(found))
     }
 
-    /// Their definitions.
-    pub fn definitions(&self) -> Vec<&'static Definition> {
+    /// Their figures, in runs that have these `further` ones.
+    ///
+    /// # Errors
+    /// [`Error::NotMeasured`] if a name is of another further figure.
+    pub fn figures(&self, further: &[Figure]) -> Result<Vec<Figure>, Error> {
         match self {
-            Objectives::Default => JUDGED.into_iter().filter_map(objective).collect(),
-            Objectives::All => DEFINITIONS.iter().collect(),
-            Objectives::Named(definitions) => definitions.clone(),
+            Objectives::Default => Ok(JUDGED.into_iter().filter_map(figure).collect()),
+            Objectives::All => {
+                // It is no result, and each further question makes the correction stricter.
+                let all = DEFINITIONS.iter().filter(|one| one.kind != ObjectiveKind::RunLength);
+                Ok(all.map(Figure::from).chain(further.iter().cloned()).collect())
+            }
+            Objectives::Named(named) => {
+                let known = named.iter().map(|figure| among(figure.clone(), further));
+                known.collect::<Result<_, _>>().map_err(Error::NotMeasured)
+            }
         }
     }
 }
@@ -107,7 +117,7 @@ pub struct Outcome {
     /// The time to restore service, which leads the default objectives. It is compared separately,
     /// so that their verdicts, on which scripts rely, do not depend on it.
     pub restore: Vec<Compared>,
-    /// The faults that the mean time to restore service leaves out.
+    /// The faults that users noticed on neither side.
     pub noticed: Noticed,
     /// The time to suspect and the needless recoveries, unless they are 0 on both sides. They
     /// follow the default objectives, and are compared separately too.
@@ -128,11 +138,18 @@ impl Outcome {
         report::to_json(self, &legacy)
     }
 
+    /// The mean times to restore service of both sides, if they are among what is compared.
+    pub fn times_to_restore(&self) -> Option<[f64; 2]> {
+        let mut all = self.restore.iter().chain(&self.comparison.objectives);
+        let found = all.find(|one| one.objective.kind == Some(ObjectiveKind::RestoreMean))?;
+        found.both().map(|(first, second)| [first.mean, second.mean])
+    }
+
     /// The objectives in which the second side is significantly worse.
-    pub fn regressions(&self) -> Vec<&'static str> {
+    pub fn regressions(&self) -> Vec<&str> {
         let worse =
             self.comparison.objectives.iter().filter(|compared| compared.better == Better::First);
-        worse.map(|compared| compared.objective.name).collect()
+        worse.map(|compared| compared.objective.name.as_str()).collect()
     }
 }
 
@@ -141,10 +158,14 @@ impl Outcome {
 pub enum Error {
     /// No objective has this name.
     #[error(
-        "no objective is called `{0}`: --objective takes one of {known}",
+        "no objective is called `{0}`: --objective takes load.NAME.OBJECTIVE, script.NAME, or one of \
+         {known}",
         known = known_objectives()
     )]
     UnknownObjective(String),
+    /// The runs lack a figure of loads or scripts.
+    #[error("--objective: {0}")]
+    NotMeasured(String),
     /// The sides share no scenario and seed.
     #[error(
         "{} and {} have no run in common: runs are paired by the name of their scenario and their \
@@ -188,7 +209,10 @@ pub fn run(
     stop: Stop<'_>,
 ) -> Result<Outcome, Error> {
     presets::check(stacks, inputs.stated_scenario())?;
+    let further = stacks.iter().flat_map(|one| Figure::further(inputs.scenario(), &one.stack));
+    options.objectives.figures(&further.collect::<Vec<_>>())?;
     progress(Event::StacksChecked);
+
     let seeds: Vec<Seed> = (0..u64::from(options.seeds))
         .map(|offset| Seed(inputs.seed().0.wrapping_add(offset)))
         .collect();
@@ -213,15 +237,20 @@ pub fn run(
 ///
 /// # Errors
 /// [`Error::NothingInCommon`].
-pub fn sides(mut first: Side, mut second: Side, objectives: &Objectives) -> Result<Outcome, Error> {
-    let noticed = leave_out_unnoticed(&mut first, &mut second);
-    let mut definitions = objectives.definitions();
-    if matches!(objectives, Objectives::Default) {
-        definitions.extend(
-            Some(ObjectiveKind::DuplicateWrites.definition())
-                .filter(|writes| first.has_measured(writes)),
-        );
+pub fn sides(first: Side, second: Side, objectives: &Objectives) -> Result<Outcome, Error> {
+    let noticed = unnoticed(&first, &second);
+    let mut further = first.further_figures();
+    for figure in second.further_figures() {
+        if further.iter().all(|known| known.name != figure.name) {
+            further.push(figure);
+        }
     }
+    let mut definitions = objectives.figures(&further)?;
+    let writes = ObjectiveKind::DuplicateWrites.definition();
+    if matches!(objectives, Objectives::Default) && first.has_measured(writes) {
+        definitions.push(writes.into());
+    }
+
     let Some(comparison) = comparison::compare(&first, &second, &definitions) else {
         let runs = [describe_runs(&first), describe_runs(&second)];
         return Err(Error::NothingInCommon { names: [first.name, second.name], runs });
@@ -235,7 +264,7 @@ pub fn sides(mut first: Side, mut second: Side, objectives: &Objectives) -> Resu
         restore.retain(|compared| compared.pairs > 0);
         haste = compare_separately(&first, &second, &HASTE);
         haste.retain(|figure| {
-            figure.means.is_some_and(|(first, second)| first.mean + second.mean > 0.0)
+            figure.both().is_some_and(|(first, second)| first.mean + second.mean > 0.0)
         });
     }
     Ok(Outcome {
@@ -251,23 +280,18 @@ pub fn sides(mut first: Side, mut second: Side, objectives: &Objectives) -> Resu
     })
 }
 
-/// Takes the faults that users noticed on neither side out of both mean times to restore service.
-fn leave_out_unnoticed(first: &mut Side, second: &mut Side) -> Noticed {
+/// The faults that users noticed on neither side.
+fn unnoticed(first: &Side, second: &Side) -> Noticed {
     let pairs = first
         .noticed
         .iter()
         .filter_map(|(run, faults)| Some([faults.as_slice(), second.noticed.get(run)?.as_slice()]));
-    let noticed = Noticed::of(pairs);
-    let restore = ObjectiveKind::RestoreMean.index();
-    for values in first.runs.values_mut().chain(second.runs.values_mut()).flatten() {
-        values[restore] = values[restore].map(|mean| noticed.undiluted(mean));
-    }
-    noticed
+    Noticed::of(pairs)
 }
 
 /// Compares these objectives, with a correction of their own.
 fn compare_separately(first: &Side, second: &Side, kinds: &[ObjectiveKind]) -> Vec<Compared> {
-    let objectives: Vec<_> = kinds.iter().map(|kind| kind.definition()).collect();
+    let objectives: Vec<_> = kinds.iter().map(|kind| Figure::from(*kind)).collect();
     comparison::compare(first, second, &objectives).map_or_else(Vec::new, |found| found.objectives)
 }
 

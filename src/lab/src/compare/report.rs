@@ -15,7 +15,7 @@ pub(super) fn to_json(outcome: &Outcome, legacy: &[Compared]) -> Value {
         .chain(legacy)
         .chain(&outcome.restore)
         .chain(&outcome.haste)
-        .map(|compared| (compared.objective.name.to_owned(), objective(compared)))
+        .map(|compared| (compared.objective.name.clone(), objective(compared)))
         .collect();
     let differences = found
         .differences
@@ -25,7 +25,7 @@ pub(super) fn to_json(outcome: &Outcome, legacy: &[Compared]) -> Value {
         let seed_text = seed.0.to_string();
         json!({ "scenario": scenario, "seed": seed.0, "seed_text": seed_text, "reason": reason })
     });
-    let (first, second) = outcome.fallbacks.as_ref().and_then(|shares| shares.means).unzip();
+    let [first, second] = outcome.fallbacks.as_ref().map_or([None; 2], |shares| shares.means);
     json!({
         "fallback_responses": { "first": mean(first), "second": mean(second) },
         "first": outcome.first.name,
@@ -38,12 +38,14 @@ pub(super) fn to_json(outcome: &Outcome, legacy: &[Compared]) -> Value {
         "failures": Value::from_iter(failures),
         "objectives": objectives,
         "unnoticed_faults": outcome.noticed.left_out,
+        "restore_mean_of_noticed":
+            outcome.times_to_restore().map(|means| means.map(|mean| outcome.noticed.undiluted(mean))),
         "setbacks": outcome.setbacks,
     })
 }
 
 fn objective(compared: &Compared) -> Value {
-    let (first, second) = compared.means.unzip();
+    let [first, second] = compared.means;
     let better = match compared.better {
         Better::First => json!("first"),
         Better::Second => json!("second"),
@@ -70,5 +72,6 @@ fn objective(compared: &Compared) -> Value {
 
 fn mean(estimate: Option<Estimate>) -> Value {
     let (low, high) = estimate.and_then(|estimate| estimate.interval()).unzip();
-    json!({ "mean": estimate.map(|estimate| estimate.mean), "low": low, "high": high })
+    let censored = estimate.map_or(0, |estimate| estimate.censored);
+    json!({ "mean": estimate.map(|estimate| estimate.mean), "low": low, "high": high, "censored": censored })
 }

@@ -17,8 +17,9 @@ use hms_inputs::parameters::parameters;
 use hms_machine::Seed;
 use hms_stack::script::{self, Script};
 use hms_stack::{Configuration, Tunable, Value};
+use hms_study::paired_comparison::{Entry, together};
 use hms_study::trials::Measured;
-use hms_trial::Definition;
+use hms_trial::Figure;
 
 pub use hms_study::outcomes::difference::{LEVEL, pairs_min};
 pub use hms_study::paired_comparison::{Better, Compared, against};
@@ -40,10 +41,39 @@ pub struct Side {
     pub texts: BTreeMap<String, String>,
     /// By scenario and seed.
     pub runs: BTreeMap<RunKey, Measured>,
+    /// The figures of the loads and the script in these runs, by name.
+    pub further: BTreeMap<RunKey, BTreeMap<String, f64>>,
     /// Whether users noticed each fault of these runs, where that is known.
     pub noticed: BTreeMap<RunKey, Vec<bool>>,
     /// Objectives that were not measured when its results were written.
     pub unknown: Vec<&'static str>,
+}
+
+impl Side {
+    /// What one of its runs has measured of a figure.
+    fn entry(&self, figure: &Figure, key: &RunKey) -> Entry {
+        let run = &self.runs[key];
+        match figure.kind {
+            Some(kind) => Entry::of(kind.definition(), run),
+            None if run.is_err() => Entry::Failed,
+            None => {
+                let value = self.further.get(key).and_then(|values| values.get(&figure.name));
+                Entry::of_further(value.copied())
+            }
+        }
+    }
+
+    /// The figures of its loads and its script that any of its runs has measured.
+    pub fn further_figures(&self) -> Vec<Figure> {
+        let names: BTreeSet<&String> = self.further.values().flat_map(BTreeMap::keys).collect();
+        let declared = || self.stack.script.iter().flat_map(Script::figures);
+        let figure = |name: &String| {
+            let figure = Figure::further_named(name)?;
+            let maximise = declared().find(|own| own.key == name).map(|own| own.maximise);
+            Some(Figure { maximise: maximise.unwrap_or(figure.maximise), ..figure })
+        };
+        names.into_iter().filter_map(figure).collect()
+    }
 }
 
 /// Something in which the sides differ.
@@ -78,30 +108,34 @@ pub struct Comparison {
 }
 
 /// Compares two sides in these objectives; `None` if they have no scenario and seed in common.
-pub fn compare(
-    first: &Side,
-    second: &Side,
-    objectives: &[&'static Definition],
-) -> Option<Comparison> {
-    let mut first_runs = Vec::new();
-    let mut second_runs = Vec::new();
+pub fn compare(first: &Side, second: &Side, objectives: &[Figure]) -> Option<Comparison> {
+    let mut keys = Vec::new();
     let mut failures = Vec::new();
     for (key, first_run) in &first.runs {
         let Some(second_run) = second.runs.get(key) else { continue };
-        first_runs.push(first_run);
-        second_runs.push(second_run);
+        keys.push(key);
         if let Some(reason) = first_run.as_ref().err().or(second_run.as_ref().err()) {
             failures.push((key.clone(), reason.clone()));
         }
     }
-    let pairs = first_runs.len();
+    let pairs = keys.len();
     if pairs == 0 {
         return None;
     }
-    let (unknown, known): (Vec<&Definition>, Vec<&Definition>) =
-        objectives.iter().copied().partition(|objective| {
-            first.unknown.contains(&objective.name) || second.unknown.contains(&objective.name)
-        });
+
+    let mut unknown = Vec::new();
+    let mut asked = Vec::new();
+    for figure in objectives {
+        let mut lacking = first.unknown.iter().chain(&second.unknown);
+        if let Some(name) = lacking.find(|name| **name == figure.name) {
+            unknown.push(*name);
+        } else {
+            let entries =
+                keys.iter().map(|key| [first, second].map(|side| side.entry(figure, key)));
+            asked.push((figure.clone(), entries.collect()));
+        }
+    }
+
     let scenarios = first
         .texts
         .iter()
@@ -112,8 +146,8 @@ pub fn compare(
         pairs,
         left_out: (first.runs.len() - pairs, second.runs.len() - pairs),
         failures,
-        unknown: unknown.iter().map(|objective| objective.name).collect(),
-        objectives: against(&first_runs, &[second_runs], &known).remove(0),
+        unknown,
+        objectives: together(asked),
     })
 }
 

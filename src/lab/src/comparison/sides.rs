@@ -123,6 +123,7 @@ impl Side {
             settings: BTreeMap::new(),
             texts: BTreeMap::new(),
             runs: BTreeMap::new(),
+            further: BTreeMap::new(),
             noticed: BTreeMap::new(),
             unknown: Vec::new(),
         };
@@ -191,6 +192,7 @@ fn of_run(named: &str, folder: &Path) -> Result<Side, SideError> {
         settings: BTreeMap::new(),
         texts: [(manifest.scenario.clone(), digest(&manifest.scenario_text))].into(),
         noticed: noticed_in(folder)?.into_values().map(|faults| (run.clone(), faults)).collect(),
+        further: BTreeMap::new(),
         runs: [(run, Ok(values))].into(),
         unknown: DEFINITIONS
             .iter()
@@ -242,6 +244,13 @@ fn of_campaign(named: &str, folder: &Path, number: Option<&str>) -> Result<Side,
             .runs
             .iter()
             .map(|(seed, end)| ((chosen.scenario.clone(), *seed), measured(end)))
+            .collect(),
+        further: chosen
+            .runs
+            .iter()
+            .filter_map(|(seed, end)| {
+                Some(((chosen.scenario.clone(), *seed), end.further()?.clone()))
+            })
             .collect(),
         noticed: chosen
             .run_ids
@@ -359,6 +368,9 @@ pub fn measure(
         texts: BTreeMap::new(),
         runs: runs(place)
             .map(|(run, reading)| (run, reading.clone().map(|reading| reading.objectives)))
+            .collect(),
+        further: runs(place)
+            .filter_map(|(run, reading)| Some((run, reading.as_ref().ok()?.further.clone())))
             .collect(),
         noticed: runs(place)
             .filter_map(|(run, reading)| Some((run, reading.as_ref().ok()?.noticed())))

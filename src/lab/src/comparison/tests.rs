@@ -3,6 +3,7 @@
 use hms_machine::{Purpose, Streams};
 use hms_study::presets::objective;
 use hms_trial::DEFINITIONS;
+use hms_trial::Definition;
 
 use super::*;
 
@@ -13,7 +14,7 @@ fn side(name: &str, seeds: std::ops::Range<u64>, give: impl Fn(u64) -> (f64, Opt
         let value = |definition: &Definition| match definition.name {
             "availability" => Some(availability),
             "service_recovery_p95" => mitigation,
-            "incidents" => Some(1.0),
+            "recovered" => Some(1.0),
             _ => None,
         };
         Ok(DEFINITIONS.iter().map(value).collect())
@@ -24,6 +25,7 @@ fn side(name: &str, seeds: std::ops::Range<u64>, give: impl Fn(u64) -> (f64, Opt
         settings: BTreeMap::new(),
         texts: BTreeMap::new(),
         runs: seeds.map(|seed| (("scenario".to_owned(), Seed(seed)), measured(seed))).collect(),
+        further: BTreeMap::new(),
         noticed: BTreeMap::new(),
         unknown: Vec::new(),
     }
@@ -34,8 +36,8 @@ fn common(seed: u64) -> f64 {
     Streams::new(Seed(seed)).draw(Purpose::named("test/comparison"), 0, 0).uniform()
 }
 
-fn asked() -> Vec<&'static Definition> {
-    ["availability", "service_recovery_p95"].map(|name| objective(name).unwrap()).to_vec()
+fn asked() -> Vec<Figure> {
+    ["availability", "service_recovery_p95"].map(|name| objective(name).unwrap().into()).to_vec()
 }
 
 #[test]
@@ -83,7 +85,7 @@ fn more_comparisons_need_more_evidence() {
     fn runs(side: &Side) -> Vec<&Measured> {
         side.runs.values().collect()
     }
-    let asked = &asked()[..1];
+    let asked = &[objective("availability").unwrap()];
     for (count, shown) in [(1, Better::Second), (10, Better::Second), (14, Better::Inconclusive)] {
         let found = against(&runs(&base), &vec![runs(&better); count], asked);
         assert!(
@@ -92,7 +94,7 @@ fn more_comparisons_need_more_evidence() {
         );
         assert_eq!(pairs_min(count) <= 9, shown == Better::Second, "{count}");
     }
-    let alone = compare(&base, &better, asked).unwrap();
+    let alone = compare(&base, &better, &[asked[0].into()]).unwrap();
     assert_eq!(
         alone.objectives[0].difference,
         against(&runs(&base), &[runs(&better)], asked)[0][0].difference

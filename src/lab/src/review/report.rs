@@ -212,9 +212,9 @@ impl Review {
     }
 }
 
-/// Plain text in which a word joiner also keeps a name from becoming a mention or a link.
+/// Plain text in which a word joiner also keeps a name from becoming a link.
 fn prose(text: &str) -> String {
-    ["@", "#", ":/", "www"]
+    ["#", ":/", "www"]
         .iter()
         .fold(plain(text), |text, mark| text.replace(mark, &format!("{mark}\u{2060}")))
 }

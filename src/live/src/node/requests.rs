@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 
-use hms_machine::scripting::{Attachment, Outgoing};
+use hms_machine::scripting::{Attachment, Dequeued, Outgoing};
 use hms_machine::sorted::SortedMap;
 use hms_machine::{
     AgentEvent, AgentId, CallOutcome, Duration, Effect, Input, Instant, Machine, Origin, Priority,
@@ -87,6 +87,8 @@ pub(super) struct Job {
     /// It is dropped if its time runs out in the queue.
     in_time: bool,
     arrived: Instant,
+    /// Whether all workers were busy when it arrived.
+    has_waited: bool,
     taken: Option<Instant>,
     /// See [`hms_machine::Context::set_releases_worker`].
     pub(super) releases_worker: bool,
@@ -110,6 +112,7 @@ impl Job {
             deadline,
             in_time: false,
             arrived,
+            has_waited: false,
             taken: None,
             releases_worker: false,
             released: None,
@@ -153,6 +156,7 @@ impl Driver {
         }
         let id = RequestId(job.work.job);
         let jobs = &self.processes[&agent].jobs;
+        job.has_waited = jobs.busy_workers() >= self.setup.service(agent).workers as usize;
         let input = Input::Request(hms_machine::Request {
             id,
             agent,
@@ -257,11 +261,32 @@ impl Driver {
                 process.jobs.failed += 1;
                 self.usage.shed += 1;
                 self.finish(agent, &job, CallOutcome::TimedOut, None);
+            } else if !self.is_served(agent, &job) {
+                self.process(agent).jobs.failed += 1;
+                self.usage.shed += 1;
+                self.observe(Observation::Call(CallStep::Refused(
+                    job.work.attempt,
+                    Reason::Unstated,
+                )));
+                let origin = Origin::of_refusal(Reason::Unstated);
+                self.finish(agent, &Job { origin, ..job }, CallOutcome::Refused, None);
             } else {
+                let process = self.process(agent);
                 process.socket.send(&ToAgent::Work(job.work.clone()));
                 process.jobs.busy.insert(job.work.job, Job { taken: Some(now), ..job });
             }
         }
+    }
+
+    /// Whether the stack lets a worker take up a request that has left the queue.
+    fn is_served(&mut self, agent: AgentId, job: &Job) -> bool {
+        let mut is_served = true;
+        if job.has_waited && self.stack.manages_queues() {
+            let waiting = self.process(agent).jobs.waiting.len() as u32;
+            let request = Dequeued { agent, waited: self.now() - job.arrived, waiting };
+            self.act(None, |stack, cx| is_served = stack.dequeue(request, cx));
+        }
+        is_served
     }
 
     /// Gives the worker of a request that waits for state replicas to the next request.
@@ -285,7 +310,7 @@ impl Driver {
         let now = self.now();
         let service = &self.scenario_of_calls().services[self.setup.service_id(agent).index()];
         let call = service.operations[0].calls[call].clone();
-        let abandoned = self.setup.service(agent).server.when_abandoned();
+        let abandoned = service.server.when_abandoned();
         let process = self.process(agent);
         let Some(job) = process.jobs.busy.get_mut(&number) else {
             return process.socket.send(&ToAgent::Result { token, body: None });

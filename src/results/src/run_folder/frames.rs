@@ -455,7 +455,8 @@ fn changes(run_id: &str, inputs: &Inputs, outcome: &Outcome) -> DataFrame {
     frame.ids("change", rows.iter().map(|row| row.id.0));
     frame.texts("name", rows.iter().map(|row| row.name.as_str()));
     frame.texts_maybe("state", rows.iter().map(|row| Some(row.steps.last()?.1.step.name())));
-    frame.texts("reason", rows.iter().map(Change::reason));
+    let reasons: Vec<String> = rows.iter().map(Change::reason).collect();
+    frame.texts("reason", reasons.iter().map(String::as_str));
     frame.floats_maybe("applied_s", rows.iter().map(|row| Some(applied(row)?.as_secs_f64())));
     frame.floats_maybe("error_rate_before", error_rates(0));
     frame.floats_maybe("error_rate_after", error_rates(1));

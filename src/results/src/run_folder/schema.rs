@@ -357,7 +357,8 @@ const CHANGES: &[ColumnDefinition] = columns! {
     "change" Id "" always "Its number in the table of events.";
     "name" Text "" always "The name of the push, or `optimizer`.";
     "state" Text "" maybe "Its last step, such as kept, refused, finished or rolled back.";
-    "reason" Text "" always "What it changes and why, or why a plan changes nothing.";
+    "reason" Text "" always "What it changes and why, or why a plan changes nothing; then why it \
+        was refused or rolled back.";
     "applied_s" Float "s" maybe "Of a change that stayed: when all nodes had it.";
     "error_rate_before" Float "" maybe "Of such a change: the share of failed requests since the \
         one before it, or since the warm-up.";

@@ -232,8 +232,10 @@ pub(crate) fn call_chance() -> Share {
     share(1.0)
 }
 
+pub(crate) const TIMEOUT: hms_machine::Duration = hms_machine::Duration::from_secs(1);
+
 pub(crate) fn timeout() -> Time {
-    seconds(1)
+    Time(TIMEOUT)
 }
 
 /// Kubernetes: `--horizontal-pod-autoscaler-sync-period`.

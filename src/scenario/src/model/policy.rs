@@ -45,6 +45,9 @@ impl Proxy {
 }
 
 impl CallPolicy {
+    /// The timeout of a call that states none.
+    pub const DEFAULT_TIMEOUT: Duration = crate::file::defaults::TIMEOUT;
+
     /// An idempotent call that states nothing but its timeout.
     pub const fn new(timeout: Duration) -> Self {
         CallPolicy {

@@ -34,6 +34,7 @@ impl SearchCampaign {
         let baseline = self.genes.base();
         let evaluator = Evaluator {
             table,
+            goals: &self.goals,
             scenarios: self.scenarios_by_phase()[phase],
             combination: self.combination,
             baseline,
@@ -46,9 +47,7 @@ impl SearchCampaign {
         let seeds = first_seeds(&search, self.settings.most_seeds().div_ceil(2) as usize);
         let presets = self.presets.iter().map(|preset| &preset.stack);
         let configurations = Vec::from_iter([baseline].into_iter().chain(presets).cloned());
-        let parts = self.goals.targets.iter().flat_map(|target| &target.parts);
-        let objectives = Vec::from_iter(parts.map(|(objective, _)| *objective));
-        evaluator.relative_to(&configurations, &seeds, &objectives)
+        evaluator.relative_to(&configurations, &seeds)
     }
 
     /// That of the last phase, in which the choice is judged.

@@ -161,13 +161,21 @@ fn resolve(
         (DUPLICATES, has(Scenario::has_writes)),
         (ObjectiveKind::StartedTwice.name(), has(Scenario::has_state)),
     ] {
-        let objective = hms_study::objectives::place(name).filter(|_| !binds);
-        goals.constraints.retain(|limit| !limit.standing || Some(limit.objective) != objective);
+        goals.constraints.retain(|limit| binds || !limit.standing || limit.objective.name != name);
     }
-    let horizon = all
-        .clone()
-        .map(|scenario| scenario.inputs.scenario().run.duration.as_secs_f64())
-        .fold(0.0, f64::max);
+
+    let further =
+        all.clone().flat_map(|named| hms_trial::Figure::further(named.inputs.scenario(), &base));
+    let further: Vec<_> = further.collect();
+    let parts = goals.targets.iter_mut().flat_map(|target| &mut target.parts);
+    let bounded = goals.constraints.iter_mut().map(|constraint| &mut constraint.objective);
+    for figure in parts.map(|(figure, _)| figure).chain(bounded) {
+        *figure = hms_study::objectives::among(figure.clone(), &further).map_err(|cause| {
+            let span = text.find(&figure.name).map(|start| start..start + figure.name.len());
+            wrong(vec![Problem::new("objectives", cause).located(&text, span)])
+        })?;
+    }
+
     let genes = Genes::new(base, &names, reach.unwrap_or(REACH), &ranges).map_err(|error| {
         wrong(vec![
             Problem::new("genes", error.to_string()).located(&text, Some(file.genes.span())),
@@ -211,7 +219,7 @@ fn resolve(
         phases,
         combination,
         genes,
-        goals: Goals { horizon, ..goals },
+        goals,
         presets,
         settings: Settings { target, ..settings },
         compared,

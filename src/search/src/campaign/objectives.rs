@@ -6,21 +6,21 @@ use std::ops::Range as Bytes;
 use hms_evolve::noise::objective::Aggregate;
 use hms_machine::sort::SharedSort;
 use hms_scenario::Problem;
-use hms_study::objectives::place;
-use hms_trial::{DEFINITIONS, Unit};
+use hms_study::objectives::figure;
+use hms_trial::{DEFINITIONS, Figure, Unit};
 use toml::Spanned;
 
 use super::file::File;
 use super::reader::Reader;
-use crate::goals::objective::{COST, Objective};
+use crate::goals::objective::COST;
 use crate::goals::{
     CLIENTS, Constraint, DUPLICATES, Goals, STANDING, Target, limits, risk_measures,
 };
 
 impl Reader<'_> {
-    /// The place of an objective; a problem if there is none of that name.
-    fn objective(&mut self, name: &str, at: Bytes<usize>, path: &str) -> Option<usize> {
-        let found = Objective::named(name).and_then(|objective| place(objective.column()));
+    /// An objective or a further figure; a problem if there is none of that name.
+    fn objective(&mut self, name: &str, at: Bytes<usize>, path: &str) -> Option<Figure> {
+        let found = figure(name);
         if found.is_none() {
             let known: Vec<&str> = DEFINITIONS.iter().map(|definition| definition.name).collect();
             let problem = Problem::new(path, format!("there is no objective `{name}`"))
@@ -65,7 +65,7 @@ impl Reader<'_> {
         self.relative(file, &targets, &constraints);
         let standing = self.standing(file, &targets, &constraints);
         constraints.extend(standing);
-        Goals { targets, constraints, horizon: 0.0 }
+        Goals { targets, constraints }
     }
 
     /// A target that counts in multiples of the least known value has to be a loss, and has no
@@ -73,10 +73,9 @@ impl Reader<'_> {
     fn relative(&mut self, file: &File, targets: &[Target], constraints: &[Constraint]) {
         let Some(relative) = file.relative.as_ref().filter(|_| self.relative) else { return };
         let parts =
-            || targets.iter().flat_map(|target| &target.parts).map(|(objective, _)| *objective);
-        if let Some(gain) = parts()
-            .map(|objective| &DEFINITIONS[objective])
-            .find(|definition| definition.maximise && definition.unit != Unit::Ratio)
+            || targets.iter().flat_map(|target| &target.parts).map(|(objective, _)| objective);
+        if let Some(gain) =
+            parts().find(|definition| definition.maximise && definition.unit != Unit::Ratio)
         {
             let problem = Problem::new(
                 "relative",
@@ -91,7 +90,7 @@ impl Reader<'_> {
             );
         }
         let limited = constraints.iter().find(|constraint| {
-            !constraint.base && parts().any(|part| part == constraint.objective)
+            !constraint.base && parts().any(|part| *part == constraint.objective)
         });
         if let Some(constraint) = limited {
             let message = format!(
@@ -135,12 +134,13 @@ impl Reader<'_> {
             targets.iter().any(|target| target.definition().is_some_and(|found| found.name == name))
         };
         let taken_out = |name: &str| file.unconstrained.iter().any(|other| other.get_ref() == name);
-        let is_written =
-            |objective: usize| written.iter().any(|constraint| constraint.objective == objective);
+        let is_written = |objective: &Figure| {
+            written.iter().any(|constraint| constraint.objective == *objective)
+        };
         let left = bounds.into_iter().filter(|(name, _)| !taken_out(name) && !is_objective(name));
-        let places = left.filter_map(|(name, allowance)| Some((place(name)?, allowance)));
+        let places = left.filter_map(|(name, allowance)| Some((figure(name)?, allowance)));
         places
-            .filter(|(objective, _)| !is_written(*objective))
+            .filter(|(objective, _)| !is_written(objective))
             .map(|(place, allowance)| Constraint::standing(place, allowance))
             .collect()
     }
@@ -201,7 +201,7 @@ impl Reader<'_> {
             }
         }
         parts.shared_sort_by_key(|(start, _)| *start);
-        let parts: Vec<(usize, f64)> = parts.into_iter().map(|(_, part)| part).collect();
+        let parts: Vec<(Figure, f64)> = parts.into_iter().map(|(_, part)| part).collect();
         (!file.cost.is_empty()).then(|| Target {
             name: COST.to_owned(),
             aggregate: Aggregate::Mean,
@@ -231,7 +231,7 @@ impl Reader<'_> {
             return None;
         };
         let objective = self.objective(name.trim(), text.span(), &path)?;
-        let unit = DEFINITIONS[objective].unit;
+        let unit = objective.unit;
         let (base, limit) = risk_measures::bound(limit, unit);
         let impossible = match (least, unit) {
             _ if !limit.is_finite() => Some(format!("`{written}` has no number as its limit")),
@@ -239,7 +239,7 @@ impl Reader<'_> {
             (true, Unit::Ratio) if limit > 1.0 => {
                 Some(format!("`{written}` can never hold: {} is at most 1", name.trim()))
             }
-            (false, _) if limit < 0.0 => {
+            (false, _) if limit < 0.0 && objective.kind.is_some() => {
                 Some(format!("`{written}` can never hold: {} is never below 0", name.trim()))
             }
             (true | false, _) => None,

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use hms_machine::statistics::mean;
 use hms_study::outcomes::Impact;
+use hms_study::pooling::Observation;
 use hms_study::trials::Measured;
 use hms_trial::ObjectiveKind;
 use serde::{Deserialize, Serialize};
@@ -43,7 +44,7 @@ pub struct Figures {
     pub healing: Option<Healing>,
     /// The loss in each objective of the search; `None` if there was nothing to measure.
     #[serde(skip)]
-    pub(crate) losses: Vec<Option<f64>>,
+    pub(crate) losses: Vec<Option<Observation>>,
     /// All objectives on each seed, if a campaign's constraints or tables need them.
     #[serde(skip)]
     pub(crate) measurements: Vec<Arc<[Option<f64>]>>,
@@ -114,11 +115,8 @@ impl Figures {
         }
     }
 
-    /// The mean of each figure over one or more trials.
+    /// The mean of each figure over one or more trials, without any losses.
     pub(crate) fn mean(trials: &[Figures]) -> Figures {
-        let objectives = 0..trials.first().map_or(0, |first| first.losses.len());
-        let losses =
-            objectives.map(|at| mean(trials.iter().map(|trial| trial.losses[at]))).collect();
         let mean = |figure: fn(&Figures) -> f64| {
             trials.iter().map(figure).sum::<f64>() / trials.len() as f64
         };
@@ -142,7 +140,7 @@ impl Figures {
             measurements: trials.iter().flat_map(|trial| trial.measurements.clone()).collect(),
             cases: trials.iter().flat_map(|trial| trial.cases.clone()).collect(),
             noticed: Vec::new(),
-            losses,
+            losses: Vec::new(),
         }
     }
 
@@ -163,7 +161,13 @@ impl Figures {
 
     /// The loss in the objective at this position.
     pub(crate) fn loss(&self, objective: usize) -> f64 {
-        self.losses.get(objective).copied().flatten().unwrap_or(0.0)
+        self.losses.get(objective).copied().flatten().map_or(0.0, |loss| loss.value)
+    }
+
+    /// The number of objectives that it has no value of, although the baseline has.
+    pub(crate) fn unmeasured(&self, baseline: &Figures) -> usize {
+        let pairs = baseline.losses.iter().zip(&self.losses);
+        pairs.filter(|(before, after)| before.is_some() && after.is_none()).count()
     }
 
     pub(crate) fn all_losses(&self) -> Vec<f64> {

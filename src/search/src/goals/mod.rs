@@ -3,9 +3,10 @@
 //!
 //! Everything becomes a *loss*, to be minimised: an objective to be minimised is its own loss; for
 //! a share to be maximised the loss is what is missing to 1; another number to be maximised counts
-//! negative. A cost is a weighted sum of losses.
+//! negative; and the loss of a time between mistakes is their rate. A cost is a weighted sum of
+//! losses. [`hms_study::pooling`] defines what a run counts as, and how seeds are pooled.
 //!
-//! What counts if a run does not give an objective is defined in [`hms_study::objectives`].
+//! A *measurement* has a value for each of [`Goals::figures`].
 
 pub(crate) mod evaluator;
 pub(crate) mod figures;
@@ -18,10 +19,15 @@ use hms_evolve::noise::objective::{Aggregate, ChanceConstraint};
 use hms_evolve::proof::bootstrap::Interval;
 use hms_evolve::run::Evaluation;
 use hms_machine::statistics::mean;
-use hms_study::objectives::{assumed, loss};
+use hms_study::outcomes::Reading;
 use hms_study::outcomes::difference::Question;
+use hms_study::pooling::{Observation, in_unit, loss, paired_values};
 use hms_study::trials::Measured;
-use hms_trial::{DEFINITIONS, Definition, ObjectiveKind, Unit};
+use hms_trial::{DEFINITIONS, Figure, ObjectiveKind, Observable};
+
+/// The least rate of mistakes that differences are measured in, per monitored second: about one in a
+/// run of half a minute on six hosts.
+pub(crate) const MISTAKE_RATE_MIN: f64 = 1.0 / 600.0;
 
 /// A sum of losses with weights, over seeds; a single objective has one part of weight 1.
 #[derive(Clone, Debug, PartialEq)]
@@ -30,8 +36,8 @@ pub struct Target {
     pub name: String,
     /// How the losses of all seeds are combined.
     pub aggregate: Aggregate,
-    /// Places in [`DEFINITIONS`], and weights.
-    pub parts: Vec<(usize, f64)>,
+    /// Figures and their weights.
+    pub parts: Vec<(Figure, f64)>,
     /// Whether losses count as multiples of the least known loss on each scenario.
     pub relative: bool,
 }
@@ -47,8 +53,8 @@ pub struct Target {
 pub struct Constraint {
     /// As it was written.
     pub text: String,
-    /// Place in [`DEFINITIONS`].
-    pub objective: usize,
+    /// What is bounded.
+    pub objective: Figure,
     /// The bound; with `base`, the allowance.
     pub limit: f64,
     /// Whether the bound is the baseline's value on the same seed, plus `limit`.
@@ -63,9 +69,9 @@ pub struct Constraint {
 
 impl Constraint {
     /// No more of an objective than the baseline has on the same seeds, but for an allowance.
-    pub(crate) fn standing(objective: usize, allowance: f64) -> Constraint {
+    pub(crate) fn standing(objective: Figure, allowance: f64) -> Constraint {
         let more = if allowance > 0.0 { format!(" + {allowance}") } else { String::new() };
-        let text = format!("{} <= base{more}", DEFINITIONS[objective].name);
+        let text = format!("{} <= base{more}", objective.name);
         Constraint {
             text,
             objective,
@@ -77,9 +83,28 @@ impl Constraint {
         }
     }
 
-    /// The size of a violation that counts as 1, in the unit of the objective.
+    /// The size of a violation that counts as 1, as a loss.
     pub(crate) fn scale(&self) -> f64 {
-        if self.limit == 0.0 { 1.0 } else { self.limit.abs() }
+        match self.objective.observed() {
+            Observable::TimeBetweenMistakes if self.base || self.limit == 0.0 => MISTAKE_RATE_MIN,
+            Observable::TimeBetweenMistakes => self.limit.recip(),
+            _ if self.limit == 0.0 => 1.0,
+            _ => self.limit.abs(),
+        }
+    }
+
+    /// The bound as a loss, given the baseline's loss on the same seed.
+    fn bound(&self, baseline: impl FnOnce() -> Option<f64>) -> Option<f64> {
+        let figure = &self.objective;
+        Some(match (self.base, figure.observed()) {
+            (false, _) => loss(figure, in_unit(figure, self.limit)),
+            (true, Observable::TimeBetweenMistakes) => {
+                (baseline()?.recip() + self.limit).max(0.0).recip()
+            }
+            (true, _) if figure.maximise => baseline()? - self.limit,
+            (true, _) => baseline()? + self.limit,
+        })
+        .filter(|bound| bound.is_finite())
     }
 }
 
@@ -90,8 +115,6 @@ pub struct Goals {
     pub targets: Vec<Target>,
     /// What must hold.
     pub constraints: Vec<Constraint>,
-    /// The value of a censored time, in seconds: the length of the longest scenario.
-    pub horizon: f64,
 }
 
 /// The share of their requests that clients lose: the first concern of every search.
@@ -117,11 +140,11 @@ pub(crate) const RELATIVE_UNIT: &str = "times the least known";
 
 impl Target {
     /// A single objective.
-    pub fn single(objective: usize) -> Target {
+    pub fn single(figure: Figure) -> Target {
         Target {
-            name: DEFINITIONS[objective].name.to_owned(),
+            name: figure.name.clone(),
             aggregate: Aggregate::Mean,
-            parts: vec![(objective, 1.0)],
+            parts: vec![(figure, 1.0)],
             relative: false,
         }
     }
@@ -148,22 +171,19 @@ impl Target {
     }
 
     /// The objective, where it is a single one.
-    pub fn definition(&self) -> Option<&'static Definition> {
+    pub fn definition(&self) -> Option<&Figure> {
         match self.parts.as_slice() {
-            [(objective, _)] if self.inner() == DEFINITIONS[*objective].name => {
-                Some(&DEFINITIONS[*objective])
-            }
+            [(figure, _)] if self.inner() == figure.name => Some(figure),
             _ => None,
         }
     }
 
-    /// Converts a loss back to the unit of the objective.
-    pub fn shown(&self, loss: f64) -> f64 {
+    /// Converts a loss back to the unit of the objective. No mistake gives an infinite time between
+    /// mistakes.
+    pub fn shown(&self, of: f64) -> f64 {
         match self.definition() {
-            _ if self.relative => loss,
-            Some(Definition { maximise: true, unit: Unit::Ratio, .. }) => 1.0 - loss,
-            Some(Definition { maximise: true, .. }) => -loss,
-            Some(_) | None => loss,
+            Some(figure) if !self.relative => in_unit(figure, loss(figure, of)),
+            Some(_) | None => of,
         }
     }
 
@@ -174,6 +194,26 @@ impl Target {
         }
         self.definition().map_or("", |definition| definition.unit.symbol())
     }
+
+    /// The loss over several seeds, from that of each; `None` without any.
+    pub(crate) fn over(&self, seeds: impl Iterator<Item = Observation> + Clone) -> Option<f64> {
+        seeds.clone().next()?;
+        let weight: f64 = seeds.clone().map(|seed| seed.weight).sum();
+        Some(if self.is_mean() && weight > 0.0 {
+            seeds.map(|seed| seed.weight * seed.value).sum::<f64>() / weight
+        } else {
+            self.aggregate.of(&seeds.map(|seed| seed.value).collect::<Vec<_>>())
+        })
+    }
+
+    /// The losses that a paired test compares, from those of two sides on each seed.
+    pub(crate) fn pairs(&self, seeds: &[[Option<Observation>; 2]]) -> Vec<(f64, f64)> {
+        if self.is_mean() {
+            return paired_values(seeds);
+        }
+        let values = |[first, second]: &[Option<Observation>; 2]| Some((*first)?).zip(*second);
+        seeds.iter().filter_map(values).map(|(first, second)| (first.value, second.value)).collect()
+    }
 }
 
 impl Goals {
@@ -182,29 +222,63 @@ impl Goals {
         self.targets.iter().any(|target| target.relative)
     }
 
-    /// The loss of an objective in a measurement; `None` where the run says nothing about it.
-    fn part(&self, values: &[Option<f64>], objective: usize) -> Option<f64> {
-        let definition = &DEFINITIONS[objective];
-        let value = values[objective].or_else(|| assumed(definition, values, self.horizon))?;
-        Some(loss(definition, value))
+    /// The figures of loads and scripts that it names, as often as it does.
+    fn further(&self) -> impl Iterator<Item = &Figure> {
+        let parts = self.targets.iter().flat_map(|target| &target.parts).map(|(figure, _)| figure);
+        let bounded = self.constraints.iter().map(|constraint| &constraint.objective);
+        parts.chain(bounded).filter(|figure| figure.kind.is_none())
+    }
+
+    /// What a measurement has: all objectives, and then the further figures that it names.
+    pub(crate) fn figures(&self) -> Vec<Figure> {
+        DEFINITIONS.iter().map(Figure::from).chain(self.further().cloned()).collect()
+    }
+
+    /// The place of one of its figures in a measurement.
+    pub(crate) fn place(&self, figure: &Figure) -> usize {
+        let further = || self.further().position(|known| known.name == figure.name);
+        let further = || DEFINITIONS.len() + further().expect("the goals name it");
+        figure.kind.map_or_else(further, ObjectiveKind::index)
+    }
+
+    /// The measurement of a trial.
+    pub(crate) fn measurement(&self, reading: &Reading) -> Vec<Option<f64>> {
+        let further = self.further().map(|figure| reading.further.get(&figure.name).copied());
+        reading.objectives.iter().copied().chain(further).collect()
+    }
+
+    /// What a measurement observes of a figure, as a loss; `None` if it says nothing about it.
+    pub(crate) fn part(&self, values: &[Option<f64>], figure: &Figure) -> Option<Observation> {
+        let own = values[self.place(figure)];
+        let observation = match figure.kind {
+            // The caller reports a value that is not a number.
+            Some(kind) if !own.is_some_and(f64::is_nan) => Observation::of(kind, values)?,
+            Some(_) | None => Observation::plain(own?),
+        };
+        Some(Observation { value: loss(figure, observation.value), ..observation })
     }
 
     /// The losses of one measurement, target by target.
     ///
     /// # Errors
     /// Why the trial failed, or that a value is not a number.
-    pub fn losses(&self, measured: &Measured) -> Result<Vec<Option<f64>>, String> {
+    pub fn losses(&self, measured: &Measured) -> Result<Vec<Option<Observation>>, String> {
         let values = measured.as_ref().map_err(Clone::clone)?;
         let of = |target: &Target| {
-            let mut sum = 0.0;
-            for &(objective, weight) in &target.parts {
-                sum += weight * self.part(values, objective)?;
+            if let Some(figure) = target.definition() {
+                return self.part(values, figure);
             }
-            Some(sum)
+            let mut sum = 0.0;
+            for (figure, weight) in &target.parts {
+                sum += weight * self.part(values, figure)?.value;
+            }
+            Some(Observation::plain(sum))
         };
-        let losses: Vec<Option<f64>> = self.targets.iter().map(of).collect();
-        match losses.iter().zip(&self.targets).find(|(loss, _)| loss.is_some_and(f64::is_nan)) {
-            Some((_, target)) => Err(format!("{} is not a number", target.name)),
+
+        let losses: Vec<Option<Observation>> = self.targets.iter().map(of).collect();
+        let is_nan = |loss: &Option<Observation>| loss.is_some_and(|loss| loss.value.is_nan());
+        match losses.iter().position(is_nan) {
+            Some(target) => Err(format!("{} is not a number", self.targets[target].name)),
             None => Ok(losses),
         }
     }
@@ -217,20 +291,18 @@ impl Goals {
     /// Why the trial failed.
     pub fn margins(&self, measured: &Measured) -> Result<Vec<Option<f64>>, String> {
         let values = measured.as_ref().map_err(Clone::clone)?;
-        let (own, base) = values.split_at(DEFINITIONS.len());
+        let (own, base) = values.split_at(DEFINITIONS.len() + self.further().count());
         let needs_base = self.constraints.iter().any(|constraint| constraint.base);
         assert!(!needs_base || !base.is_empty(), "measurements come with those of the baseline");
         let of = |constraint: &Constraint| {
-            let definition = &DEFINITIONS[constraint.objective];
-            let value = self.part(own, constraint.objective)?;
-            let limit = match (constraint.base, definition.maximise) {
-                (false, _) => loss(definition, constraint.limit),
-                (true, true) => self.part(base, constraint.objective)? - constraint.limit,
-                (true, false) => self.part(base, constraint.objective)? + constraint.limit,
-            };
+            let figure = &constraint.objective;
+            let value = self.part(own, figure)?.value;
+            let has_base = base.iter().any(Option::is_some);
+            let of_base = || Some(self.part(base, figure).filter(|_| has_base)?.value);
+            let limit = constraint.bound(of_base)?;
             // Bounds on the good side turn around.
             let apart =
-                if constraint.least == definition.maximise { value - limit } else { limit - value };
+                if constraint.least == figure.maximise { value - limit } else { limit - value };
             Some(apart / constraint.scale())
         };
         Ok(self.constraints.iter().map(of).collect())
@@ -252,7 +324,7 @@ impl Goals {
         }
         let mut evaluation = Evaluation::default();
         for (place, target) in self.targets.iter().enumerate() {
-            match self.loss_over(place, &losses) {
+            match target.over(losses.iter().filter_map(|row| row[place])) {
                 Some(loss) => evaluation.objectives.push(loss),
                 None => return Evaluation::failed(format!("no seed gives {}", target.name)),
             }
@@ -271,11 +343,10 @@ impl Goals {
         target: usize,
     ) -> Vec<(f64, f64)> {
         let loss = |measurement: &Measured| self.losses(measurement).ok()?[target];
-        first
-            .iter()
-            .zip(second)
-            .filter_map(|(first, second)| loss(first).zip(loss(second)))
-            .collect()
+        let pairs =
+            first.iter().zip(second).filter(|(first, second)| first.is_ok() && second.is_ok());
+        let pairs: Vec<_> = pairs.map(|(first, second)| [first, second].map(loss)).collect();
+        self.targets[target].pairs(&pairs)
     }
 
     /// By what share the second has the lower loss, in each target.
@@ -284,12 +355,6 @@ impl Goals {
             Question::gain(target.aggregate, &self.pairs(first, second, at)).alone().interval
         };
         self.targets.iter().enumerate().map(gain).collect()
-    }
-
-    /// The loss in a target over seeds, from the losses of each; `None` where none gives it.
-    fn loss_over(&self, target: usize, losses: &[Vec<Option<f64>>]) -> Option<f64> {
-        let values: Vec<f64> = losses.iter().filter_map(|row| row[target]).collect();
-        (!values.is_empty()).then(|| self.targets[target].aggregate.of(&values))
     }
 
     /// The violation of a constraint over seeds, from the margins of each.

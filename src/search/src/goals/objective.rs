@@ -2,12 +2,13 @@
 
 use hms_machine::format::compact;
 use hms_study::objectives::{self, MAIN};
+use hms_study::pooling::{self, Observation};
 use hms_study::units::{percent, time_text};
-use hms_trial::{ObjectiveKind, Unit};
+use hms_trial::{Figure, ObjectiveKind, Observable, Unit};
 use serde::{Deserialize, Serialize};
 
 use super::evaluator::noticeable;
-use super::{Target, risk_measures};
+use super::{MISTAKE_RATE_MIN, Target, risk_measures};
 
 /// Name of the weighted sum among objectives.
 pub(crate) const COST: &str = "cost";
@@ -16,6 +17,8 @@ const SLO_EXCESS: (&str, &str, &str) =
 
 /// In JSON, it precedes an objective that counts in multiples of the least known loss.
 const RELATIVE: &str = "relative ";
+/// In JSON, it precedes a figure of a script of which more is better.
+const HIGHEST: &str = "highest ";
 
 /// What a search improves.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -23,9 +26,10 @@ const RELATIVE: &str = "relative ";
 pub struct Objective(pub(crate) Target);
 
 impl Objective {
-    /// The objective with this key or column. A hyphen may stand for an underscore.
+    /// The objective with this key or column, or a figure of a load or a script. In the former, a
+    /// hyphen may stand for an underscore.
     pub fn named(name: &str) -> Option<Objective> {
-        Some(objectives::named(name)?.kind.into())
+        objectives::figure(name).map(Objective::from)
     }
 
     /// An objective as a folder names it, which may be a campaign's tail or cost. That serves for
@@ -83,9 +87,30 @@ impl Objective {
     /// One of its values, with the unit.
     pub fn text(&self, value: f64) -> String {
         match self.unit() {
+            _ if value == f64::INFINITY && self.is_rate() => "no mistake".to_owned(),
             Some(Unit::Ratio) => percent(value),
             Some(Unit::Seconds) => time_text(value),
             _ => format!("{} {}", compact(value), self.axis().1).trim_end().to_owned(),
+        }
+    }
+
+    /// The same for a value that may be only a lower bound.
+    pub fn marked(&self, value: f64, is_bound: bool) -> String {
+        format!("{}{}", if is_bound { "≥ " } else { "" }, self.text(value))
+    }
+
+    /// Whether it is a time between mistakes, whose loss is their rate.
+    pub fn is_rate(&self) -> bool {
+        self.0.definition().is_some_and(|one| one.observed() == Observable::TimeBetweenMistakes)
+    }
+
+    /// The value that a pooled loss is reported as, and whether that is only a lower bound.
+    pub(crate) fn reported(&self, loss: Option<Observation>) -> (f64, bool) {
+        let Observation { value, weight, is_censored } = loss.unwrap_or(Observation::plain(0.0));
+        let observed = self.0.definition().map_or(Observable::Number, Figure::observed);
+        match pooling::bound(observed, value, weight) {
+            Some(bound) => (bound, true),
+            None => (self.value(value), is_censored),
         }
     }
 
@@ -113,6 +138,7 @@ impl Objective {
     /// look like much.
     pub(crate) fn least_unit(&self) -> f64 {
         match self.unit() {
+            _ if self.is_rate() => MISTAKE_RATE_MIN,
             Some(unit @ (Unit::Ratio | Unit::Seconds)) => 0.1 * noticeable(unit),
             // About one alarm in a run of half a minute on six hosts.
             Some(Unit::PerNodeHour) => 20.0,
@@ -134,21 +160,38 @@ impl Objective {
 
 impl From<ObjectiveKind> for Objective {
     fn from(kind: ObjectiveKind) -> Objective {
-        Objective(Target::single(kind.index()))
+        Objective(Target::single(kind.into()))
+    }
+}
+
+impl From<Figure> for Objective {
+    fn from(figure: Figure) -> Objective {
+        Objective(Target::single(figure))
     }
 }
 
 impl From<Objective> for String {
     fn from(objective: Objective) -> String {
-        format!("{}{}", if objective.0.relative { RELATIVE } else { "" }, objective.key())
+        let relative = if objective.0.relative { RELATIVE } else { "" };
+        // Its name does not tell the direction of a script's figure.
+        let is_highest = objective.0.definition().is_some_and(|figure| {
+            objectives::figure(&figure.name).is_some_and(|named| named.maximise != figure.maximise)
+        });
+        format!("{relative}{}{}", if is_highest { HIGHEST } else { "" }, objective.key())
     }
 }
 
 impl TryFrom<String> for Objective {
     type Error = String;
 
-    fn try_from(name: String) -> Result<Objective, String> {
-        Objective::stored(name.trim_start_matches(RELATIVE), name.starts_with(RELATIVE))
-            .ok_or_else(|| format!("there is no objective `{name}`"))
+    fn try_from(text: String) -> Result<Objective, String> {
+        let name = text.trim_start_matches(RELATIVE);
+        let mut objective =
+            Objective::stored(name.trim_start_matches(HIGHEST), text.starts_with(RELATIVE))
+                .ok_or_else(|| format!("there is no objective `{text}`"))?;
+        for (figure, _) in &mut objective.0.parts {
+            figure.maximise |= name.starts_with(HIGHEST);
+        }
+        Ok(objective)
     }
 }

@@ -6,7 +6,7 @@ use hms_evolve::run::Evaluation;
 use hms_machine::Seed;
 use hms_machine::format::four_digits_or_exponent;
 use hms_study::trials::Measured;
-use hms_trial::DEFINITIONS;
+use hms_trial::Observable;
 
 use super::Goals;
 
@@ -31,7 +31,9 @@ impl Goals {
     fn miss(&self, place: usize, violation: f64, measurements: &[Measured]) -> String {
         let constraint = &self.constraints[place];
         let (scale, unit) = if constraint.base || constraint.limit == 0.0 {
-            (constraint.scale(), DEFINITIONS[constraint.objective].unit.symbol())
+            let is_rate = constraint.objective.observed() == Observable::TimeBetweenMistakes;
+            let unit = if is_rate { "mistakes/s" } else { constraint.objective.unit.symbol() };
+            (constraint.scale(), unit)
         } else {
             (100.0, "%")
         };

@@ -17,6 +17,24 @@ const ASYNC_UNDER_WAY: f64 = 0.005;
 const START_MARGIN_SECONDS: f64 = 2.0;
 
 impl SearchPlan {
+    /// How the search could improve its objectives without helping anyone, and what prevents that.
+    pub fn loophole_warnings(&self) -> Vec<String> {
+        let parts = || self.objectives().iter().flat_map(|objective| &objective.0.parts);
+        let bounded = self.criteria.stated.iter().flat_map(|goals| &goals.constraints);
+        let watched: Vec<_> = (parts().map(|(figure, _)| figure.kind))
+            .chain(bounded.map(|constraint| constraint.objective.kind))
+            .collect();
+
+        let warning = |(figure, _): &(hms_trial::Figure, f64)| {
+            let hms_trial::Loophole { by, closed_by } = figure.kind?.definition().loophole?;
+            let (name, other) = (&figure.name, closed_by.name());
+            (!watched.contains(&Some(closed_by))).then(|| {
+                format!("a search can improve {name} by {by}: add {other} as an objective")
+            })
+        };
+        parts().filter_map(warning).collect()
+    }
+
     /// Says so if the baseline stands for a real system, but also has HMS's own failure detector
     /// and supervisor.
     pub fn baseline_note(&self) -> Option<String> {

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use hms_inputs::Inputs;
 use hms_scenario::model::Scenario;
-use hms_study::noticed::{Noticed, RESTORE_MEAN};
 use hms_study::outcomes::{Figure, Reading};
-use hms_trial::{DEFINITIONS, ObjectiveKind};
+use hms_study::pooling::Observation;
+use hms_trial::ObjectiveKind;
 
 use super::conditions::Condition;
 use crate::campaign::SearchCampaign;
@@ -32,8 +32,6 @@ pub(crate) struct Criteria {
     has_state: bool,
     /// The scenario, if its seeds draw assumed values or episodes. Harm in single cases counts then.
     pub(crate) family: Option<Arc<Scenario>>,
-    /// The seconds that a censored time counts as.
-    horizon: f64,
     /// The objectives and constraints of a campaign. The latter bind in its scenarios only.
     pub(crate) stated: Option<Arc<Goals>>,
     /// The objectives whose built-in limits a campaign removes, or replaces by its own.
@@ -51,7 +49,6 @@ impl Criteria {
         allows_duplicates: bool,
     ) -> Self {
         let heals = inputs.stack().systems.is_empty();
-        let horizon = inputs.scenario().run.duration.as_secs_f64();
         let family = Some(inputs.stated_scenario().clone()).filter(|scenario| scenario.is_family());
         Criteria {
             objectives,
@@ -59,7 +56,6 @@ impl Criteria {
             heals,
             has_state: inputs.scenario().has_state(),
             family,
-            horizon,
             ..Criteria::default()
         }
     }
@@ -67,7 +63,7 @@ impl Criteria {
     pub(crate) fn of_campaign(campaign: &SearchCampaign) -> Self {
         let goals = &campaign.goals;
         let written = goals.constraints.iter().filter(|constraint| !constraint.standing);
-        let written = written.map(|constraint| DEFINITIONS[constraint.objective].name.to_owned());
+        let written = written.map(|constraint| constraint.objective.name.clone());
         let of_phases = campaign.phases.iter().flat_map(|phase| &phase.scenarios);
         let mut scenarios = campaign.scenarios.iter().chain(of_phases);
         Criteria {
@@ -76,7 +72,6 @@ impl Criteria {
             second_replicas: 0.0,
             heals: campaign.genes.base().systems.is_empty(),
             has_state: scenarios.any(|named| named.inputs.scenario().has_state()),
-            horizon: goals.horizon,
             stated: Some(Arc::new(goals.clone())),
             lifted: written.chain(campaign.unconstrained.iter().cloned()).collect(),
             combination: campaign.combination,
@@ -87,13 +82,13 @@ impl Criteria {
 
     /// The figures of a seed, from its trial in each scenario, or why they are no numbers.
     pub(crate) fn figures(&self, readings: &[Reading]) -> Result<Figures, String> {
-        let targets = self.objectives.iter().map(|objective| objective.0.clone()).collect();
-        let goals = Goals { targets, constraints: Vec::new(), horizon: self.horizon };
-
-        let horizons: Vec<f64> = readings.iter().map(|reading| reading.seconds).collect();
+        let goals = self.stated.clone().unwrap_or_else(|| {
+            let targets = self.objectives.iter().map(|objective| objective.0.clone()).collect();
+            Arc::new(Goals { targets, constraints: Vec::new() })
+        });
         let combined = |units| {
-            let rows = readings.iter().map(|reading| Ok(reading.objectives.clone()));
-            combine(rows.collect(), &horizons, self.combination, units)
+            let rows = readings.iter().map(|reading| Ok(goals.measurement(reading)));
+            combine(&goals, rows.collect(), self.combination, units)
         };
 
         // The losses may be relative to a campaign's units. The other figures never are.
@@ -122,40 +117,29 @@ impl Criteria {
         })
     }
 
-    /// Corrects the mean times to restore service of two stacks on the same seeds: a fault that
-    /// users noticed with neither stack does not count.
-    pub(crate) fn leave_out_unnoticed(
-        &self,
-        before: &mut [Figures],
-        after: &mut [Figures],
-    ) -> Noticed {
-        let pairs = before.iter().zip(after.iter());
-        let noticed = Noticed::of(pairs.map(|(old, new)| [&old.noticed[..], &new.noticed[..]]));
-
-        let objective =
-            self.objectives.iter().position(|objective| objective.column() == RESTORE_MEAN);
-        for figures in before.iter_mut().chain(after) {
-            let loss = objective.and_then(|at| figures.losses[at].as_mut());
-            let shown =
-                figures.healing.as_mut().and_then(|healing| healing.time_to_restore.as_mut());
-            for mean in loss.into_iter().chain(shown) {
-                *mean = noticed.undiluted(*mean);
-            }
-        }
-        noticed
-    }
-
     /// The figures over several seeds. They are means, except for objectives that ask for a tail.
     pub(crate) fn over(&self, seeds: &[Figures]) -> Figures {
-        let mut figures = Figures::mean(seeds);
-        for (at, (loss, objective)) in figures.losses.iter_mut().zip(&self.objectives).enumerate() {
-            if loss.is_some() && !objective.0.is_mean() {
-                let losses: Vec<f64> =
-                    seeds.iter().filter_map(|of_seed| of_seed.losses[at]).collect();
-                *loss = Some(objective.0.aggregate.of(&losses));
-            }
-        }
-        figures
+        let pooled = |(at, objective): (usize, &Objective)| {
+            let losses = seeds.iter().filter_map(|seed| seed.losses.get(at).copied().flatten());
+            Some(Observation {
+                value: objective.0.over(losses.clone())?,
+                weight: losses.clone().map(|loss| loss.weight).sum(),
+                is_censored: losses.clone().any(|loss| loss.is_censored),
+            })
+        };
+        let losses = self.objectives.iter().enumerate().map(pooled).collect();
+        Figures { losses, ..Figures::mean(seeds) }
+    }
+
+    /// The losses that a paired test of two sides compares in the objective at a position.
+    pub(crate) fn pairs(
+        &self,
+        at: usize,
+        before: &[Figures],
+        after: &[Figures],
+    ) -> Vec<(f64, f64)> {
+        let seeds = before.iter().zip(after).map(|(old, new)| [old.losses[at], new.losses[at]]);
+        self.objectives[at].0.pairs(&seeds.collect::<Vec<_>>())
     }
 
     /// By how much a candidate misses each of a campaign's constraints; 0 if it does not.
@@ -173,7 +157,8 @@ impl Criteria {
         let both =
             self.misses(baseline, baseline).into_iter().zip(self.misses(baseline, candidate));
         let more: f64 = both.map(|(before, after)| (after - before).max(0.0) / (1.0 + after)).sum();
-        self.violation(baseline, candidate) + more
+        // Otherwise it would gain by measuring nothing, as without a failure detector.
+        self.violation(baseline, candidate) + more + candidate.unmeasured(baseline) as f64
     }
 
     /// The violation in a condition. A campaign's own constraints bind only in its scenarios.
@@ -189,13 +174,9 @@ impl Criteria {
         }
     }
 
-    /// The value of each objective.
-    pub(crate) fn values(&self, figures: &Figures) -> Vec<f64> {
-        self.objectives
-            .iter()
-            .enumerate()
-            .map(|(at, objective)| objective.value(figures.loss(at)))
-            .collect()
+    /// The value of the objective at a position, and whether that is only a lower bound.
+    pub(crate) fn reported(&self, figures: &Figures, at: usize) -> (f64, bool) {
+        self.objectives[at].reported(figures.losses.get(at).copied().flatten())
     }
 
     /// Whether a cost is an objective, or left to a campaign. It then has neither limit nor price,
@@ -203,7 +184,7 @@ impl Criteria {
     pub(crate) fn trades(&self, cost: Constraint) -> bool {
         let mut parts = self.objectives.iter().flat_map(|objective| &objective.0.parts);
         let is_objective =
-            cost.is_tradable() && parts.any(|(part, _)| *part == cost.objectives()[0].index());
+            cost.is_tradable() && parts.any(|(part, _)| part.kind == Some(cost.objectives()[0]));
         let mut lifted = self.lifted.iter().filter_map(|name| ObjectiveKind::named(name));
         is_objective || lifted.any(|kind| cost.objectives().contains(&kind))
     }

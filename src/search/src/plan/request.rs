@@ -83,7 +83,7 @@ impl Request {
 
         let mut objectives = Vec::new();
         for name in names {
-            let objective = Objective::named(&name).ok_or_else(|| {
+            let figure = hms_study::objectives::figure(&name).ok_or_else(|| {
                 let cause = format!("there is no objective `{name}`");
                 let main: Vec<String> = Objective::main().into_iter().map(String::from).collect();
                 format!(
@@ -92,6 +92,10 @@ impl Request {
                     main.join(", ")
                 )
             })?;
+            let further = hms_trial::Figure::further(inputs.scenario(), inputs.stack());
+            let figure = hms_study::objectives::among(figure, &further)
+                .map_err(|cause| format!("{place}: {cause}"))?;
+            let objective = Objective::from(figure);
             if !objectives.contains(&objective) {
                 objectives.push(objective);
             }

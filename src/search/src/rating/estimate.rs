@@ -14,6 +14,8 @@ use crate::plan::conditions::Condition;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Estimated {
     pub(crate) value: f64,
+    /// Whether the value is only a lower bound.
+    pub(crate) is_bound: bool,
     pub(crate) interval: Option<[f64; 2]>,
 }
 
@@ -30,9 +32,7 @@ impl Estimated {
         let objective = &criteria.objectives[at];
         let before = trials.figures(BASELINE, (Condition::Scenario, seeds)).ok()?;
         let after = trials.figures(changes, (Condition::Scenario, seeds)).ok()?;
-        let pairs =
-            before.iter().zip(&after).filter_map(|(old, new)| old.losses[at].zip(new.losses[at]));
-        let pairs = Vec::from_iter(pairs);
+        let pairs = criteria.pairs(at, &before, &after);
         let baseline = criteria.over(&before).loss(at);
         // On few seeds, the interval of a ratio is lopsided, and mostly reaches down to zero.
         let interval = if objective.0.is_mean() && !pairs.is_empty() {
@@ -44,24 +44,13 @@ impl Estimated {
                 .interval
                 .map(|gain| ends_of_gain(objective, baseline, gain))
         };
-        Some(Estimated { value: objective.value(criteria.over(&after).loss(at)), interval })
-    }
-
-    /// A `value` whose interval is known as a `gain`: the share by which its loss is below that of
-    /// `baseline`.
-    pub(crate) fn of_gain(
-        objective: &Objective,
-        [baseline, value]: [f64; 2],
-        gain: Option<Interval>,
-    ) -> Estimated {
-        // A value is a linear function of its loss.
-        let slope = objective.value(1.0) - objective.value(0.0);
-        let baseline = (baseline - objective.value(0.0)) / slope;
-        Estimated { value, interval: gain.map(|gain| ends_of_gain(objective, baseline, gain)) }
+        let (value, is_bound) = criteria.reported(&criteria.over(&after), at);
+        Some(Estimated { value, is_bound, interval })
     }
 }
 
-fn ends_of_gain(objective: &Objective, baseline: f64, gain: Interval) -> [f64; 2] {
+/// The values at the ends of a `gain` over the baseline's loss.
+pub(crate) fn ends_of_gain(objective: &Objective, baseline: f64, gain: Interval) -> [f64; 2] {
     ends(objective, baseline, [gain.low, gain.high].map(|gain| -gain * baseline.abs()))
 }
 

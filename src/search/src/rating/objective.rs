@@ -70,7 +70,13 @@ pub(crate) fn refuse_if_nothing_fails(
             return Ok(());
         }
     }
-    if baseline.error_rate >= ERROR_RATE_MIN || baseline.slo_excess > 0.0 {
+    // The advice on faults and loads helps only with the main objectives.
+    let is_special =
+        |one: &Objective| *one != Objective::slo_excess() && !Objective::main().contains(one);
+    if baseline.error_rate >= ERROR_RATE_MIN
+        || baseline.slo_excess > 0.0
+        || plan.objectives().iter().any(is_special)
+    {
         let keys: Vec<&str> = plan.objectives().iter().map(Objective::key).collect();
         return Err(SearchError::Request(format!(
             "there is nothing to gain in {}: the baseline `{}` has none on {all} seeds\n  \

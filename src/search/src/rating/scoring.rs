@@ -187,7 +187,7 @@ mod tests {
     fn faster_healing_pays_for_alarms_recoveries_and_overhead_unless_they_are_objectives() {
         let calm = Healing { recoveries: 4.0, overhead: 0.002, ..Healing::default() };
         let with = |time, healing| Figures {
-            losses: vec![Some(time)],
+            losses: vec![Some(hms_study::pooling::Observation::plain(time))],
             healing: Some(healing),
             ..baseline()
         };

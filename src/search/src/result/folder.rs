@@ -155,9 +155,18 @@ impl Findings {
         let improvement = self.improvement;
         let p = self.p;
         let finding = stored.verdict.finding;
-        self.objectives = vec![Outcome { objective, baseline, optimized, improvement, p, finding }];
+        self.objectives = vec![Outcome {
+            objective,
+            baseline,
+            optimized,
+            censored: [false; 2],
+            improvement,
+            p,
+            finding,
+        }];
         let changes = self.changes.clone();
         let winner = Point {
+            bounds: Vec::new(),
             point: 1,
             values: vec![optimized],
             chosen: true,

@@ -49,9 +49,9 @@ pub(crate) fn write_search(
         let best = format!("best_{}", objective.column());
         let unit = objective.symbol();
         let help = "The objective of the baseline on the same seeds.";
-        frame.numbers(&base, unit, help, |row| Some(objective.value(steps[row].baseline[at])));
+        frame.numbers(&base, unit, help, |row| finite(objective.value(steps[row].baseline[at])));
         let help = "The objective of the best candidate that meets all constraints.";
-        frame.numbers(&best, unit, help, |row| Some(objective.value(steps[row].best[at])));
+        frame.numbers(&best, unit, help, |row| finite(objective.value(steps[row].best[at])));
 
         for (end, name) in ["low", "high"].into_iter().enumerate() {
             let name = format!("{name}_{}", objective.column());
@@ -138,6 +138,11 @@ fn history(plan: &SearchPlan, criteria: &Criteria, entries: &[Entry]) -> Frame {
     frame
 }
 
+/// A time between mistakes is null while there is no mistake.
+fn finite(value: f64) -> Option<f64> {
+    Some(value).filter(|value| value.is_finite())
+}
+
 /// Adds the fates of the candidates, and their figures on the seeds that members share.
 fn add_fates(frame: &mut Frame, criteria: &Criteria, entries: &[Entry]) {
     let help = "What has become of it: `leads`, `kept`, `replaced`, `harmful`, `over_limit`, \
@@ -151,7 +156,7 @@ fn add_fates(frame: &mut Frame, criteria: &Criteria, entries: &[Entry]) {
 
     let help = "The objective on the seeds of `generations.parquet`; null unless it ran them all.";
     for (at, objective) in criteria.objectives.iter().enumerate() {
-        let value = |row: usize| Some(objective.value(entries[row].shared.as_ref()?.loss(at)));
+        let value = |row: usize| Some(criteria.reported(entries[row].shared.as_ref()?, at).0);
         frame.numbers(&format!("shared_{}", objective.column()), objective.symbol(), help, value);
     }
 }
@@ -205,7 +210,7 @@ fn add_candidates(
     frame.role = Some(Role::Objective);
     for (at, objective) in criteria.objectives.iter().enumerate() {
         let help = objective.0.definition().map_or("Weighted sum of losses.", |known| known.help);
-        let value = |row| Some(objective.value(figures(row)?.loss(at)));
+        let value = |row| Some(criteria.reported(figures(row)?, at).0);
         frame.numbers(objective.column(), objective.symbol(), help, value);
     }
 

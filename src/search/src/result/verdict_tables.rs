@@ -10,7 +10,7 @@ use crate::goals::figures::Figures;
 use crate::goals::objective::Objective;
 use crate::plan::SearchPlan;
 use crate::plan::conditions::Condition;
-use crate::rating::estimate::Estimated;
+use crate::rating::estimate::{Estimated, ends_of_gain};
 use crate::stages::answer::SearchResult;
 use crate::stages::verdict::Outcome;
 use crate::storage::tables::{CURVES, FAULTS, Frame, VERDICT};
@@ -64,18 +64,28 @@ impl Row {
             seeds,
             condition: Condition::Scenario,
             figure: figure.clone(),
-            estimated: Estimated { value, interval: None },
+            estimated: Estimated { value, is_bound: false, interval: None },
             p: None,
         }
     }
 
+    /// The same for a value that may be only a lower bound.
+    fn marked(mut self, is_bound: bool) -> Row {
+        self.estimated.is_bound = is_bound;
+        self
+    }
+
     fn of_outcome(stack: &str, seeds: usize, outcome: &Outcome) -> Row {
+        // A value gives its loss as a loss gives its value.
+        let objective = &outcome.objective;
+        let baseline = objective.value(outcome.baseline);
+        let interval = outcome.improvement.map(|gain| ends_of_gain(objective, baseline, gain));
         Row {
-            estimated: Estimated::of_gain(
-                &outcome.objective,
-                [outcome.baseline, outcome.optimized],
-                outcome.improvement,
-            ),
+            estimated: Estimated {
+                value: outcome.optimized,
+                is_bound: outcome.censored[1],
+                interval,
+            },
             p: Some(outcome.p),
             ..Row::new(stack, HELD_OUT, seeds, &outcome.objective, outcome.optimized)
         }
@@ -103,7 +113,8 @@ fn held_out_rows(result: &SearchResult) -> Vec<Row> {
     let has_winner = !result.changes.is_empty();
     let seeds = result.confirmation.seeds.len();
     for outcome in &result.confirmation.outcomes {
-        rows.push(Row::new(BASELINE, HELD_OUT, seeds, &outcome.objective, outcome.baseline));
+        let baseline = Row::new(BASELINE, HELD_OUT, seeds, &outcome.objective, outcome.baseline);
+        rows.push(baseline.marked(outcome.censored[0]));
         rows.extend(has_winner.then(|| Row::of_outcome(OPTIMIZED, seeds, outcome)));
     }
 
@@ -146,7 +157,7 @@ fn search_rows(result: &SearchResult) -> Vec<Row> {
         for (objective, estimated) in objectives(result).zip(values) {
             let mut row = Row::new(stack, SEARCH, measured.seeds, objective, estimated.value);
             row.estimated.interval = estimated.interval.filter(|_| stack != BASELINE);
-            rows.push(row);
+            rows.push(row.marked(estimated.is_bound));
         }
     }
     rows
@@ -154,18 +165,20 @@ fn search_rows(result: &SearchResult) -> Vec<Row> {
 
 /// The points of the front, the chosen one as the winner.
 fn validation_rows(plan: &SearchPlan, result: &SearchResult) -> Vec<Row> {
-    let mut stacks = vec![(BASELINE.to_owned(), &result.front_baseline)];
+    let mut stacks =
+        vec![(BASELINE.to_owned(), &result.front_baseline, &result.front_baseline_bounds)];
     for point in &result.front {
         let name =
             if point.chosen { OPTIMIZED.to_owned() } else { format!("point {}", point.point) };
-        stacks.push((name, &point.values));
+        stacks.push((name, &point.values, &point.bounds));
     }
     let seeds = plan.seeds.validation.len();
     let mut rows = Vec::new();
-    for (stack, values) in stacks {
-        let row =
-            |(objective, value): (_, &f64)| Row::new(&stack, VALIDATION, seeds, objective, *value);
-        rows.extend(objectives(result).zip(values).map(row));
+    for (stack, values, bounds) in stacks {
+        for (at, (objective, value)) in objectives(result).zip(values).enumerate() {
+            let row = Row::new(&stack, VALIDATION, seeds, objective, *value);
+            rows.push(row.marked(bounds.contains(&at)));
+        }
     }
     rows
 }
@@ -197,6 +210,7 @@ fn add_estimates<'a>(frame: &mut Frame, of: impl Fn(usize) -> (&'a Objective, Es
     frame.numbers("value", "", "Its value over the seeds.", |row| Some(of(row).1.value));
     frame.numbers("low", "", INTERVAL_HELP, |row| Some(of(row).1.interval?[0]));
     frame.numbers("high", "", INTERVAL_HELP, |row| Some(of(row).1.interval?[1]));
+    frame.switches("censored", "The value is only a lower bound.", |row| of(row).1.is_bound);
 }
 
 fn curves(result: &SearchResult) -> Frame {

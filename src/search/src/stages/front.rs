@@ -23,6 +23,9 @@ pub struct Point {
     pub point: usize,
     /// Its objectives on the validation seeds.
     pub values: Vec<f64>,
+    /// The positions of those that are only lower bounds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub bounds: Vec<usize>,
     /// Whether the verdict is about this point.
     pub chosen: bool,
     /// Its changes.

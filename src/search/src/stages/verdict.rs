@@ -74,6 +74,9 @@ pub struct Outcome {
     pub baseline: f64,
     /// The winner's.
     pub optimized: f64,
+    /// Whether each of the two is only a lower bound.
+    #[serde(default)]
+    pub censored: [bool; 2],
     /// The share by which the loss is lower than the baseline's, with the interval that belongs to
     /// the test. `None` if the baseline has no loss.
     pub improvement: Option<Interval>,
@@ -82,6 +85,14 @@ pub struct Outcome {
     pub p: f64,
     /// The conclusion for this objective alone.
     pub finding: Finding,
+}
+
+impl Outcome {
+    /// The values of the baseline and the winner, with their unit and their marks.
+    pub fn texts(&self) -> [String; 2] {
+        let values = [self.baseline, self.optimized];
+        [0, 1].map(|side| self.objective.marked(values[side], self.censored[side]))
+    }
 }
 
 /// The winner against the baseline.
@@ -103,7 +114,7 @@ pub struct Confirmation {
     pub objection: Option<Setback>,
     /// What depends on assumed values and faults, if the seeds draw any.
     pub family: Option<Family>,
-    /// The faults that the mean time to restore service leaves out.
+    /// The faults that users noticed on neither side.
     #[serde(skip)]
     pub(crate) noticed: Noticed,
     /// The held-out seeds.
@@ -156,9 +167,8 @@ impl Hearing<'_> {
         seeds: &[Seed],
     ) -> Result<Comparison, SearchError> {
         let criteria = self.criteria;
-        let mut before = self.figures(None, (condition, seeds))?;
-        let mut after = self.figures(Some(stack), (condition, seeds))?;
-        criteria.leave_out_unnoticed(&mut before, &mut after);
+        let before = self.figures(None, (condition, seeds))?;
+        let after = self.figures(Some(stack), (condition, seeds))?;
         let baseline = criteria.over(&before);
         let optimized = criteria.over(&after);
 
@@ -186,9 +196,10 @@ impl Hearing<'_> {
         }
 
         let seeds = self.sample.scenario;
-        let mut before = self.figures(None, (Condition::Scenario, seeds))?;
-        let mut after = self.figures(Some(stack), (Condition::Scenario, seeds))?;
-        let noticed = criteria.leave_out_unnoticed(&mut before, &mut after);
+        let before = self.figures(None, (Condition::Scenario, seeds))?;
+        let after = self.figures(Some(stack), (Condition::Scenario, seeds))?;
+        let pairs = before.iter().zip(&after);
+        let noticed = Noticed::of(pairs.map(|(old, new)| [&old.noticed[..], &new.noticed[..]]));
         let outcomes = test_objectives(criteria, &before, &after);
         let error_rate_improvement =
             match outcomes.iter().find(|outcome| outcome.objective == Objective::error_rate()) {
@@ -273,12 +284,7 @@ impl Confirmation {
 /// Tests the paired differences in each objective, by a sign-flip test with Holm's correction.
 fn test_objectives(criteria: &Criteria, before: &[Figures], after: &[Figures]) -> Vec<Outcome> {
     let question = |(at, objective): (usize, &Objective)| {
-        let pairs: Vec<(f64, f64)> = before
-            .iter()
-            .zip(after)
-            .filter_map(|(old, new)| old.losses[at].zip(new.losses[at]))
-            .collect();
-        Question::gain(objective.0.aggregate, &pairs)
+        Question::gain(objective.0.aggregate, &criteria.pairs(at, before, after))
     };
     let questions: Vec<Question> = criteria.objectives.iter().enumerate().map(question).collect();
 
@@ -300,10 +306,12 @@ fn test_objectives(criteria: &Criteria, before: &[Figures], after: &[Figures]) -
             Finding::Confirmed
         };
 
+        let [old, new] = [&baseline, &optimized].map(|side| criteria.reported(side, at));
         outcomes.push(Outcome {
             objective: objective.clone(),
-            baseline: objective.value(before),
-            optimized: objective.value(after),
+            baseline: old.0,
+            optimized: new.0,
+            censored: [old.1, new.1],
             improvement: difference.interval,
             p: difference.p_corrected,
             finding,
@@ -333,7 +341,7 @@ mod tests {
     fn finding(factor: impl Fn(usize) -> f64) -> Finding {
         let with = |error_rate| Figures {
             error_rate,
-            losses: vec![Some(error_rate)],
+            losses: vec![Some(hms_study::pooling::Observation::plain(error_rate))],
             ..Figures::default()
         };
         let before: Vec<Figures> =

@@ -1,14 +1,15 @@
 //! How the results of trials count for objectives and constraints.
 
-use hms_study::objectives::place;
+use hms_study::objectives::{figure, place};
+use hms_study::pooling::Observation;
 use hms_study::trials::Measured;
 use hms_trial::DEFINITIONS;
 
 use crate::goals::{Constraint, Goals, Target};
 
 fn goals(constraints: Vec<Constraint>) -> Goals {
-    let recovery = place("service_recovery_p95").unwrap();
-    Goals { targets: vec![Target::single(recovery)], constraints, horizon: 100.0 }
+    let recovery = figure("service_recovery_p95").unwrap();
+    Goals { targets: vec![Target::single(recovery)], constraints }
 }
 
 /// A measurement that gives recovery, availability and one incident.
@@ -16,7 +17,8 @@ fn measurement(recovery: Option<f64>, availability: f64) -> Measured {
     let value = |name: &str| match name {
         "service_recovery_p95" => recovery,
         "availability" => Some(availability),
-        "incidents" => Some(1.0),
+        "recovered" => Some(1.0),
+        "run_length" => Some(100.0),
         _ => None,
     };
     Ok(DEFINITIONS.iter().map(|definition| value(definition.name)).collect())
@@ -30,7 +32,7 @@ fn noise(seed: usize) -> f64 {
 fn nine_in_ten() -> Constraint {
     Constraint {
         text: "availability >= 0.9".to_owned(),
-        objective: place("availability").unwrap(),
+        objective: figure("availability").unwrap(),
         limit: 0.9,
         base: false,
         least: true,
@@ -42,15 +44,19 @@ fn nine_in_ten() -> Constraint {
 #[test]
 fn a_time_that_never_came_counts_as_the_whole_run_unless_there_was_no_occasion() {
     let goals = goals(Vec::new());
-    assert_eq!(goals.losses(&measurement(None, 1.0)), Ok(vec![Some(100.0)]));
+    let censored = Observation { value: 100.0, weight: 1.0, is_censored: true };
+    assert_eq!(goals.losses(&measurement(None, 1.0)), Ok(vec![Some(censored)]));
     let Ok(mut quiet) = measurement(None, 1.0) else { panic!("a measurement") };
-    quiet[place("incidents").unwrap()] = Some(0.0);
-    assert_eq!(goals.losses(&Ok(quiet.clone())), Ok(vec![None]));
+    quiet[place("recovered").unwrap()] = None;
+    let no_outage = Observation { value: 0.0, weight: 0.0, is_censored: false };
+    assert_eq!(goals.losses(&Ok(quiet.clone())), Ok(vec![Some(no_outage)]));
     let evaluate = goals.evaluate(&[Ok(quiet.clone()), measurement(Some(4.0), 1.0)]);
     assert_eq!(evaluate.objectives, [4.0]);
+    assert_eq!(goals.evaluate(&[Ok(quiet.clone())]).objectives, [0.0]);
+    let targets = vec![Target::single(figure("detection_p99").unwrap())];
     assert_eq!(
-        goals.evaluate(&[Ok(quiet)]).failure.as_deref(),
-        Some("no seed gives service_recovery_p95")
+        Goals { targets, ..goals.clone() }.evaluate(&[Ok(quiet)]).failure.as_deref(),
+        Some("no seed gives detection_p99")
     );
     let nan = goals.evaluate(&[measurement(Some(f64::NAN), 1.0)]);
     assert_eq!(nan.failure.as_deref(), Some("service_recovery_p95 is not a number"));
@@ -61,7 +67,7 @@ fn a_time_that_never_came_counts_as_the_whole_run_unless_there_was_no_occasion()
 fn bounds(probability: Option<f64>) -> Vec<Constraint> {
     let bound = |text: &str, least, limit| Constraint {
         text: text.to_owned(),
-        objective: place(if least { "availability" } else { "service_recovery_p95" }).unwrap(),
+        objective: figure(if least { "availability" } else { "service_recovery_p95" }).unwrap(),
         limit,
         base: true,
         least,

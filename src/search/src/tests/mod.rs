@@ -8,6 +8,7 @@ mod changing;
 mod decoding;
 mod gate;
 mod goals;
+mod pooling;
 mod reference;
 pub(crate) mod searching;
 mod workers;

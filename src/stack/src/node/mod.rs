@@ -66,7 +66,7 @@ use std::sync::Arc;
 
 use hms_machine::change::Instruction;
 use hms_machine::planning::{Briefing, Plan};
-use hms_machine::scripting::{Attachment, Outgoing};
+use hms_machine::scripting::{Attachment, Dequeued, Outgoing};
 use hms_machine::{
     AgentId, Boot, Component, Context, Directory, Input, Instant, Machine, NodeId, Record,
     StackFault,
@@ -202,6 +202,16 @@ impl Machine for Node {
         };
         node.update_deadlines();
         node
+    }
+
+    #[inline]
+    fn manages_queues(&self) -> bool {
+        self.configuration.script_for(crate::script::Decision::Dequeue).is_some()
+    }
+
+    fn dequeue(&mut self, request: Dequeued, cx: &mut Cx<'_>) -> bool {
+        let script = self.configuration.script.as_ref();
+        script.is_none_or(|script| self.requests.scripted.dequeue(script, &request, cx))
     }
 
     #[inline]

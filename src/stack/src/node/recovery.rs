@@ -159,6 +159,9 @@ impl Node {
                 self.states.ended(agent);
                 // Observations of the process that has ended say nothing about the next one.
                 self.health_checks.forget(agent);
+                if let Some(script) = &self.configuration.script {
+                    self.requests.scripted.process_ended(script, agent, cx);
+                }
             }
             AgentEvent::Ready => {
                 self.hand_overs.note_ready(agent);

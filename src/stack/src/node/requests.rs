@@ -60,7 +60,9 @@ impl Requests {
             Ok(()) if server.drops_late() => cx.admit_in_time(request.id),
             Ok(()) => cx.admit(request.id),
             Err(reason) => {
-                self.scripted.ended(request.agent, request.id);
+                if configuration.script.is_some() {
+                    self.scripted.refused(&request);
+                }
                 cx.because(reason);
                 cx.shed(request.id);
             }
@@ -69,7 +71,6 @@ impl Requests {
 
     /// A request that was let in has ended.
     pub(crate) fn ended(&mut self, id: RequestId, agent: AgentId, end: RequestEnd, now: Instant) {
-        self.scripted.ended(agent, id);
         let Some(server) = self.servers.get_mut(&agent) else { return };
         if let Some(trace) = server.ended(id, end, self.cpu_load, now) {
             self.quarantine.survived(trace);

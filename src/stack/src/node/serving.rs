@@ -44,6 +44,9 @@ impl Node {
     ) {
         cx.charge(Component::Overload);
         let end = RequestEnd { outcome, elapsed, waited, without_worker: cx.time_without_worker() };
+        if let Some(script) = &self.configuration.script {
+            self.requests.scripted.ended(script, (agent, request), end, cx);
+        }
         self.requests.ended(request, agent, end, cx.now);
         if outcome == CallOutcome::Ok && self.recovery.is_verifying(agent) {
             self.with_situation(|recovery, situation| {

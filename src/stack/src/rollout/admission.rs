@@ -5,8 +5,34 @@ use hms_machine::change::{ChangeId, Document, Edit, Objection, Push, Setting};
 use hms_rollout::{EditError, History, Note, Range, Schema, Version};
 
 use super::impact::Impact;
+use super::store::Store;
 use crate::overrides::{SCENARIO_SETTINGS, Scope};
 use crate::{Configuration, document, is_read_at_boot};
+
+/// For each of these pushes of settings, why a leader refuses it whether it is the first or follows
+/// the others before it; `None` if it may be taken.
+pub fn refusals(installed: &Configuration, pushes: &[&Document]) -> Vec<Option<String>> {
+    let schema = document::schema(installed).ok();
+    let Some(first) = schema.and_then(|schema| History::resume(schema, Store::default().revisions))
+    else {
+        return vec![None; pushes.len()];
+    };
+
+    let mut latest = first.clone();
+    let mut refusal = |values: &&Document| {
+        let edit = Edit::Set((*values).clone());
+        let push = Push { change: ChangeId(0), based_on: None, edit, at_once: false };
+        match admit(&latest, installed, &push, Instant::ZERO) {
+            Ok(edited) => {
+                latest = edited;
+                latest.clean_up(1);
+                None
+            }
+            Err(_) => admit(&first, installed, &push, Instant::ZERO).err().map(|(_, why)| why),
+        }
+    };
+    pushes.iter().map(&mut refusal).collect()
+}
 
 /// The history as it would be after a push.
 pub(super) fn admit(
@@ -68,12 +94,13 @@ fn objection(impact: &Impact, installed: &Configuration, values: &Document) -> O
         }
     }
 
-    document::overrides(values).next()?;
     let mut new = values.clone();
     new.retain(|name, _| impact.names().any(|changed| changed == name));
     match &installed.resolver.0 {
         Some(resolver) => resolver.objection(&document::apply(installed, values), values, &new),
-        None => Some("the nodes know no names of calls and services".to_owned()),
+        None => document::overrides(values)
+            .next()
+            .map(|_| "the nodes know no names of calls and services".to_owned()),
     }
 }
 

@@ -17,6 +17,7 @@ mod orders;
 mod restarts;
 mod store;
 
+pub use admission::refusals;
 pub(crate) use clients::OpenRequests;
 pub(crate) use controller::Controller;
 pub(crate) use fleet::Fleet;

@@ -3,13 +3,16 @@
 
 use std::collections::BTreeMap;
 
-use hms_inputs::effects::no_effect;
+use hms_inputs::effects::{no_effect, warnings};
 
 use super::file::STACK;
 use super::{Campaign, Configuration};
 
+/// The configurations that get the whole pass, which takes milliseconds for each.
+const CHECKED_MAX: usize = 1_000;
+
 /// Why settings of a campaign have no effect: one line for each parameter that varies, and the
-/// warnings about its scripts.
+/// other [warnings] of its configurations.
 pub fn without_effect(campaign: &Campaign) -> Vec<String> {
     let mut told = Vec::new();
     for path in campaign.varying_paths() {
@@ -33,10 +36,30 @@ pub fn without_effect(campaign: &Campaign) -> Vec<String> {
         }
     }
 
-    let stacks = campaign.configurations.iter().map(|one| one.inputs().stack());
-    told.extend(std::collections::BTreeSet::from_iter(
-        stacks.flat_map(hms_stack::Configuration::script_warnings),
-    ));
+    let mut places: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+    for configuration in campaign.configurations.iter().take(CHECKED_MAX) {
+        for warning in warnings::of_inputs(configuration.inputs()) {
+            places.entry(warning).or_default().push(configuration.index);
+        }
+    }
+
+    let varying = campaign.varying_paths();
+    let is_told = |warning: &str| {
+        let mut names = varying.iter().filter_map(|path| path.strip_prefix(STACK));
+        names.any(|name| warning.starts_with(&format!("{name} has no effect")))
+    };
+    let checked = campaign.configurations.len().min(CHECKED_MAX);
+    for (warning, places) in places.into_iter().filter(|(warning, _)| !is_told(warning)) {
+        // A value that all configurations share is there for those in which it acts.
+        let is_parameter =
+            warning.split_once(' ').is_some_and(|(_, rest)| rest.starts_with("has no"));
+        match places[..] {
+            _ if places.len() == checked => told.push(warning),
+            _ if is_parameter => {}
+            [only] => told.push(format!("in configuration {only}, {warning}")),
+            _ => told.push(format!("in {} configurations, {warning}", places.len())),
+        }
+    }
     told
 }
 

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 
 use hms_machine::sort::SharedSort;
-use hms_trial::{DEFINITIONS, Figure};
+use hms_trial::{Figure, Observable};
 
 use super::file::SCENARIO;
 use super::rows::End;
 use super::{Campaign, Configuration, Setting};
-use crate::pooling::{Pool, Reading};
-use crate::statistics::{CONFIDENCE, Estimate, MeanPass, VariancePass};
+use crate::pooling::{Contrast, Observation, Pair, Pool};
+use crate::statistics::Estimate;
 
 /// The results of a campaign, as far as it has run.
 #[derive(Clone, Debug, PartialEq)]
@@ -47,6 +47,8 @@ pub struct ConfigurationSummary {
     /// Its first rival under the same conditions, whose runs have the same seeds. `None` for that one
     /// itself.
     pub baseline: Option<usize>,
+    /// By what it is ranked: its [loss](Pool::loss) in the campaign's first objective.
+    loss: Option<f64>,
 }
 
 impl Summary {
@@ -84,14 +86,15 @@ impl Summary {
         replicates_of: impl Fn(usize) -> Runs,
     ) -> Result<Summary, E> {
         let figures = campaign.figures();
-        let mut configurations = Vec::new();
+        let mut summary =
+            Summary { figures, configurations: Vec::new(), ranking: Vec::new(), shared };
+        let ranked_by = summary.position(&campaign.objectives[0].name);
         for (place, baseline) in baselines(campaign).into_iter().enumerate() {
-            let pair = Pair::new(campaign, &figures, place, baseline, &replicates_of)?;
-            configurations.push(pair.summarize(&replicates_of)?);
+            let sides = Sides { figures: &summary.figures, place, baseline };
+            summary.configurations.push(sides.summarize(ranked_by, &replicates_of)?);
         }
 
-        let mut summary = Summary { figures, configurations, ranking: Vec::new(), shared };
-        summary.ranking = summary.rank(&campaign.objectives[0]);
+        summary.ranking = summary.rank(ranked_by);
         Ok(summary)
     }
 
@@ -104,21 +107,18 @@ impl Summary {
         position.expect("a campaign has the figures that it names")
     }
 
-    fn rank(&self, by: &Figure) -> Vec<usize> {
-        let position = self.position(&by.name);
-        let estimate = |place: &usize| {
-            self.configurations[*place].means[position].filter(|found| !found.mean.is_nan())
+    fn rank(&self, by: usize) -> Vec<usize> {
+        let key = |place: &usize| {
+            let found = &self.configurations[*place];
+            // The true time is longer than one that is censored, which decides between equal ones.
+            let censored = found.means[by].map_or(0, |estimate| estimate.censored);
+            let censored = if self.figures[by].maximise { 0 } else { censored };
+            Some((found.failed, found.loss?, censored))
         };
-        // The true time is longer than one that is censored, which decides between equal ones.
-        let sign = if by.maximise { -1.0 } else { 1.0 };
-        let loss = |found: &Estimate| [sign * found.mean, sign * found.censored as f64];
 
         let mut places: Vec<usize> = (0..self.configurations.len()).collect();
-        places.shared_sort_by(|left, right| match (estimate(left), estimate(right)) {
-            (Some(left), Some(right)) => left
-                .failed
-                .cmp(&right.failed)
-                .then_with(|| loss(&left).partial_cmp(&loss(&right)).expect("neither is NaN")),
+        places.shared_sort_by(|left, right| match (key(left), key(right)) {
+            (Some(left), Some(right)) => left.partial_cmp(&right).expect("no loss is NaN"),
             (left, right) => left.is_none().cmp(&right.is_none()),
         });
         places
@@ -162,98 +162,82 @@ fn baselines(campaign: &Campaign) -> Vec<Option<usize>> {
     all.iter().enumerate().map(baseline).collect()
 }
 
-/// A configuration and its baseline, each with the totals of its runs.
-struct Pair<'a> {
+/// A configuration and its baseline, by their places.
+struct Sides<'a> {
     figures: &'a [Figure],
-    own: (usize, Pool),
-    baseline: Option<(usize, Pool)>,
+    place: usize,
+    baseline: Option<usize>,
 }
 
-impl<'a> Pair<'a> {
-    fn new<T: Borrow<End>, E, Runs: Iterator<Item = Result<Option<T>, E>>>(
-        campaign: &Campaign,
-        figures: &'a [Figure],
-        place: usize,
-        baseline: Option<usize>,
-        replicates_of: &impl Fn(usize) -> Runs,
-    ) -> Result<Pair<'a>, E> {
-        let with_pool = |place: usize| {
-            let length = campaign.configurations[place].inputs.scenario().run.duration;
-            let mut pool = Pool::new(length.as_secs_f64());
-            for end in replicates_of(place) {
-                if let Some(values) = end?.as_ref().and_then(|end| end.borrow().objectives()) {
-                    pool.add(values);
-                }
-            }
-            Ok((place, pool))
-        };
-        Ok(Pair { figures, own: with_pool(place)?, baseline: baseline.map(with_pool).transpose()? })
-    }
-
+impl Sides<'_> {
+    /// Reads the runs twice: for the pools, and then for the differences, which depend on those.
     fn summarize<T: Borrow<End>, E, Runs: Iterator<Item = Result<Option<T>, E>>>(
         &self,
+        ranked_by: usize,
         replicates_of: &impl Fn(usize) -> Runs,
     ) -> Result<ConfigurationSummary, E> {
-        let (place, pool) = self.own;
-        let baseline = self.baseline.map(|(place, _)| place);
-        let mut found = ConfigurationSummary { baseline, ..ConfigurationSummary::default() };
-        for end in replicates_of(place) {
-            found.count(end?.as_ref().map(Borrow::borrow));
+        let mut found = ConfigurationSummary { baseline: self.baseline, ..Default::default() };
+        let observed = || self.figures.iter().map(Figure::observed);
+        let mut pools: Vec<Pool> = observed().map(Pool::new).collect();
+        let mut contrasts: Vec<Contrast> = observed().map(Contrast::new).collect();
+        let mut failed_pairs = 0;
+        self.for_each_pair(replicates_of, |ends @ [_, own]| {
+            found.count(own);
+            failed_pairs += usize::from(ends.iter().flatten().any(|end| end.reason().is_some()));
+            for (position, figure) in self.figures.iter().enumerate() {
+                pools[position].add(observe(figure, own));
+                contrasts[position].add(observe_pair(figure, ends));
+            }
+        })?;
+
+        let mut differences = vec![Pool::new(Observable::Number); self.figures.len()];
+        if self.baseline.is_some() {
+            self.for_each_pair(replicates_of, |ends| {
+                for (position, figure) in self.figures.iter().enumerate() {
+                    let pair = observe_pair(figure, ends);
+                    let is_censored = pair.iter().flatten().any(|side| side.is_censored);
+                    let difference = |(before, after): (f64, f64)| Observation {
+                        is_censored,
+                        ..Observation::plain(after - before)
+                    };
+                    differences[position].add(contrasts[position].values(pair).map(difference));
+                }
+            })?;
         }
 
-        let count = self.figures.len();
-        let (mut first, mut censored) = (vec![MeanPass::default(); 2 * count], vec![0; 2 * count]);
-        let failed_pairs = self.for_each_reading(replicates_of, |series, reading| {
-            first[series].add(reading.value);
-            censored[series] += usize::from(reading.is_censored);
-        })?;
-        let mut second: Vec<VariancePass> = first.into_iter().map(MeanPass::finish).collect();
-        self.for_each_reading(replicates_of, |series, reading| second[series].add(reading.value))?;
-
-        let estimate = |(series, pass): (usize, VariancePass)| {
-            let failed = if series < count { found.failed } else { failed_pairs };
-            let mean = Estimate { failed, censored: censored[series], ..pass.finish(CONFIDENCE)? };
-            Some(if series < count { pool.complete(series, mean) } else { mean })
+        let mean = |pool: &Pool| Some(Estimate { failed: found.failed, ..pool.estimate()? });
+        let difference = |(contrast, differences): (&Contrast, &Pool)| {
+            Some(Estimate { failed: failed_pairs, ..contrast.difference(differences)? })
         };
-        let mut means = Vec::from_iter(second.into_iter().enumerate().map(estimate));
-        Ok(ConfigurationSummary { differences: means.split_off(count), means, ..found })
+        Ok(ConfigurationSummary {
+            means: pools.iter().map(mean).collect(),
+            differences: contrasts.iter().zip(&differences).map(difference).collect(),
+            loss: pools[ranked_by].loss(&self.figures[ranked_by]),
+            ..found
+        })
     }
 
-    /// Calls `visit` with every reading and the number of its series: first the figures, then their
-    /// differences to the baseline. Returns the replicates on which either side has failed.
-    fn for_each_reading<T: Borrow<End>, E, Runs: Iterator<Item = Result<Option<T>, E>>>(
+    /// Calls `visit` with the baseline's run and the configuration's own, replicate by replicate.
+    fn for_each_pair<T: Borrow<End>, E, Runs: Iterator<Item = Result<Option<T>, E>>>(
         &self,
         replicates_of: &impl Fn(usize) -> Runs,
-        mut visit: impl FnMut(usize, Reading),
-    ) -> Result<usize, E> {
-        let mut of_baseline = self.baseline.iter().flat_map(|(place, _)| replicates_of(*place));
-        let mut failed = 0;
-        for end in replicates_of(self.own.0) {
-            let ends = [end?, of_baseline.next().transpose()?.flatten()];
-            let [end, paired] = ends.each_ref().map(|end| end.as_ref().map(Borrow::borrow));
-            failed +=
-                usize::from([end, paired].into_iter().flatten().any(|end| end.reason().is_some()));
-
-            for position in 0..self.figures.len() {
-                let Some(own) = self.read(position, end, &self.own.1) else { continue };
-                visit(position, own);
-
-                let before = self.baseline.and_then(|(_, pool)| self.read(position, paired, &pool));
-                if let Some(before) = before {
-                    let is_censored = own.is_censored || before.is_censored;
-                    let difference = Reading { value: own.value - before.value, is_censored };
-                    visit(self.figures.len() + position, difference);
-                }
-            }
+        mut visit: impl FnMut([Option<&End>; 2]),
+    ) -> Result<(), E> {
+        let mut of_baseline = self.baseline.into_iter().flat_map(replicates_of);
+        for own in replicates_of(self.place) {
+            let ends = [of_baseline.next().transpose()?.flatten(), own?];
+            visit(ends.each_ref().map(|end| end.as_ref().map(Borrow::borrow)));
         }
-        Ok(failed)
+        Ok(())
     }
+}
 
-    fn read(&self, position: usize, end: Option<&End>, pool: &Pool) -> Option<Reading> {
-        if position < DEFINITIONS.len() {
-            return pool.read(position, end?.objectives()?);
-        }
-        let value = *end?.further()?.get(&self.figures[position].name)?;
-        Some(Reading { value, is_censored: false })
-    }
+fn observe(figure: &Figure, end: Option<&End>) -> Option<Observation> {
+    Observation::of_figure(figure, end?.objectives()?, end?.further()?)
+}
+
+/// A pair says nothing unless both of its runs have ended well.
+fn observe_pair(figure: &Figure, ends: [Option<&End>; 2]) -> Pair {
+    let are_measured = ends.iter().all(|end| end.is_some_and(|end| end.reason().is_none()));
+    ends.map(|end| observe(figure, end.filter(|_| are_measured)))
 }

@@ -231,7 +231,8 @@ pub(super) fn configurations(campaign: &Campaign, summary: &Summary) -> Describe
     ));
     columns.push(number(
         "difference",
-        "Mean of the differences to the baseline, replicate by replicate.",
+        "Mean of the differences to the baseline, replicate by replicate. If only one side has made \
+         no mistake, that of `mistake_recurrence` is the finite end of its interval.",
         |row| Some(row.difference?.mean),
     ));
     columns.push(number("difference_low", "Lower end of the 95 % interval of that mean.", |row| {

@@ -64,7 +64,8 @@ impl Impact {
 
     /// Whether most requests to every entry still fail at the end.
     pub fn has_collapsed(&self) -> bool {
-        self.entries.iter().all(|entry| entry.late_error_rate > COLLAPSED)
+        !self.entries.is_empty()
+            && self.entries.iter().all(|entry| entry.late_error_rate > COLLAPSED)
     }
 
     /// The most serious figure in which this one run does harm, compared with another of the same
@@ -152,7 +153,8 @@ impl Figure {
 
     /// Its value in one trial, for the entry at this position.
     pub fn of(self, impact: &Impact, entry: usize) -> f64 {
-        let entry = &impact.entries[entry];
+        // A scenario without a load has no entry, but still replicas.
+        let entry = impact.entries.get(entry).copied().unwrap_or_default();
         match self {
             Figure::Collapse => f64::from(entry.late_error_rate > COLLAPSED),
             Figure::Errors => entry.error_rate,
@@ -171,8 +173,8 @@ impl Figure {
 
     /// By how much the second trial is worse. Swapping them only changes the sign.
     fn rise(self, before: &Impact, after: &Impact, entry: usize) -> f64 {
-        let old = &before.entries[entry];
-        let new = &after.entries[entry];
+        let [old, new] =
+            [before, after].map(|side| side.entries.get(entry).copied().unwrap_or_default());
         match self {
             Figure::Collapse => {
                 let is_new = is_new_collapse(old.late_error_rate, new.late_error_rate);

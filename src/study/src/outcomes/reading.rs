@@ -10,7 +10,7 @@ use hms_scenario::model::Scenario;
 use hms_settings::Symptom;
 use hms_sim::world::Stage;
 use hms_trial::scaled::Scale;
-use hms_trial::{Entry, ObjectiveKind, Outcome, Restoration, SeriesRow};
+use hms_trial::{Entry, Figure, ObjectiveKind, Outcome, Restoration, SeriesRow};
 
 use super::judgement::Impact;
 use super::reuse::Footprint;
@@ -41,12 +41,12 @@ pub(super) struct Simulated {
 pub struct Reading {
     /// In the order of [`hms_trial::DEFINITIONS`].
     pub objectives: Values,
+    /// The figures of its loads and its script, by name.
+    pub further: BTreeMap<String, f64>,
     /// What it has done to the users.
     pub impact: Arc<Impact>,
     /// The values of the scenario's SLOs.
     pub slos: Values,
-    /// The length of the run.
-    pub seconds: f64,
     services: Vec<f64>,
     /// Seconds and error rate in turn.
     curve: Vec<f64>,
@@ -56,7 +56,7 @@ pub struct Reading {
 impl Reading {
     /// Its key in the cache.
     pub(super) fn id(inputs: &Inputs, size: Size) -> String {
-        let text = format!("reading 5 of {} at {size:?}", inputs.run_id());
+        let text = format!("reading 6 of {} at {size:?}", inputs.run_id());
         blake3::hash(text.as_bytes()).to_hex()[..32].into()
     }
 
@@ -74,7 +74,11 @@ impl Reading {
             let entries = scale.entries(scenario, outcome).into_iter().flat_map(Entry::to_values);
             let services = of_services(scenario, outcome, &scale).into_iter().flatten();
             let faults = outcome.restorations(&scenario.run).flat_map(|fault| fault.to_values());
-            let lists: [Values; 7] = [
+            let further = outcome.further_figures(scenario);
+            let at_full_size = |figure: &Figure| {
+                Some(scale.at_full_size(*further.get(&figure.name)?, figure.scaling()))
+            };
+            let lists: [Values; 8] = [
                 scale.objectives(outcome).collect(),
                 entries.map(Some).collect(),
                 vec![Some(lost_replicas(scenario, outcome))],
@@ -82,6 +86,7 @@ impl Reading {
                 services.map(Some).collect(),
                 curve(scenario, outcome).into_iter().flatten().map(Some).collect(),
                 faults.collect(),
+                further_figures(inputs).iter().map(at_full_size).collect(),
             ];
             lists.iter().flat_map(|list| [&[Some(list.len() as f64)], &list[..]].concat()).collect()
         })?;
@@ -89,7 +94,7 @@ impl Reading {
     }
 
     /// Reads the values of [`Reading::measure`].
-    pub(super) fn new(values: Values, scenario: &Scenario) -> Reading {
+    pub(super) fn new(values: Values, inputs: &Inputs) -> Reading {
         let mut values = values.into_iter();
         let mut next_list = || -> Values {
             let length = values.next().flatten().expect("each list follows its length");
@@ -107,7 +112,9 @@ impl Reading {
             services: numbers(next_list()),
             curve: numbers(next_list()),
             faults: next_list(),
-            seconds: scenario.run.duration.as_secs_f64(),
+            further: (further_figures(inputs).into_iter().zip(next_list()))
+                .filter_map(|(figure, value)| Some((figure.name, value?)))
+                .collect(),
         }
     }
 
@@ -162,6 +169,10 @@ impl Reading {
     pub fn restorations(&self) -> impl Iterator<Item = Restoration> {
         self.faults.chunks(Restoration::VALUES).filter_map(Restoration::from_values)
     }
+}
+
+fn further_figures(inputs: &Inputs) -> Vec<Figure> {
+    Figure::further(inputs.stated_scenario(), inputs.stack())
 }
 
 fn measured_rows<'a>(scenario: &Scenario, outcome: &'a Outcome) -> &'a [SeriesRow] {

@@ -277,7 +277,7 @@ impl<'a> Table<'a> {
             watch(Step::Ended);
         }
         lock(&self.read).insert(id.to_owned());
-        Ok(measured.map(|values| Reading::new(values, inputs.scenario())))
+        Ok(measured.map(|values| Reading::new(values, inputs)))
     }
 
     fn find_or_simulate(

@@ -27,7 +27,7 @@ use hms_trial::{Definition, ObjectiveKind};
 
 use crate::paired_comparison::{Better, Compared, against};
 use crate::statistics::Estimate;
-use crate::trials::Measured;
+use crate::trials::{Measured, pool_of};
 
 pub use crate::objectives::named as objective;
 pub use causes::{Cause, causes};
@@ -111,7 +111,7 @@ impl Ranked {
     /// Whether it hurts; `None` for the default itself.
     pub fn harm(&self) -> Option<Harm> {
         let mut judged =
-            self.compared.iter().filter(|compared| is_judged(compared.objective)).peekable();
+            self.compared.iter().filter(|compared| is_judged(&compared.objective.name)).peekable();
         judged.peek()?;
         // If neither ever gives a value, there is nothing to compare.
         let harmless = |compared: &Compared| {
@@ -149,9 +149,7 @@ pub fn switched_off() -> Configuration {
 }
 
 /// Compares every preset with the one called [`DEFAULT`] and sorts them by `objective`, best first;
-/// those without a value come last, and equal ones in the order given. If an event was due and
-/// never happened, the worst value counts: for a time the `horizon`, the length of a run in
-/// seconds.
+/// those without a value come last, and equal ones in the order given.
 ///
 /// # Panics
 /// If none is called [`DEFAULT`], or the lists do not fit together.
@@ -160,7 +158,6 @@ pub fn rank(
     seeds: &[Seed],
     measured: &[Vec<Measured>],
     objective: &Definition,
-    horizon: f64,
 ) -> Vec<Ranked> {
     assert_eq!(presets.len(), measured.len(), "every preset was measured");
     let default = presets
@@ -175,28 +172,22 @@ pub fn rank(
     comparisons.insert(default, Vec::new());
     let mut ranked = Vec::new();
     for (place, compared) in comparisons.into_iter().enumerate() {
-        ranked.push(summarize(place, seeds, &measured[place], compared, horizon));
+        ranked.push(summarize(place, seeds, &measured[place], compared));
     }
+    let loss = |ranked: &Ranked| {
+        let pool = pool_of(objective.kind, &measured[ranked.preset]);
+        pool.loss(&objective.into()).unwrap_or(f64::INFINITY)
+    };
     ranked.shared_sort_by(|left, right| {
         // A mean may lack the hard seeds.
         let by_failures = left.failures.len().cmp(&right.failures.len());
-        by_failures.then(sort_key(left, objective).total_cmp(&sort_key(right, objective)))
+        by_failures.then(loss(left).total_cmp(&loss(right)))
     });
     ranked
 }
 
-/// Smaller for a better mean, and infinite without one.
-fn sort_key(ranked: &Ranked, objective: &Definition) -> f64 {
-    let estimate = ranked.means[objective.kind.index()];
-    match estimate.map(|estimate| estimate.mean).filter(|mean| !mean.is_nan()) {
-        Some(mean) if objective.maximise => -mean,
-        Some(mean) => mean,
-        None => f64::INFINITY,
-    }
-}
-
-fn is_judged(objective: &Definition) -> bool {
-    JUDGED.contains(&objective.name)
+fn is_judged(objective: &str) -> bool {
+    JUDGED.contains(&objective)
 }
 
 /// The objectives in which presets are compared with the default: the one that ranks, and those
@@ -208,22 +199,22 @@ pub fn asked(objective: &Definition) -> Vec<&'static Definition> {
 }
 
 /// The results of one preset, from its runs on `seeds` and its comparison with the default.
-fn summarize(
-    preset: usize,
-    seeds: &[Seed],
-    runs: &[Measured],
-    compared: Vec<Compared>,
-    horizon: f64,
-) -> Ranked {
-    let measured = Vec::from_iter(runs.iter().flatten().map(Vec::as_slice));
-    let means = crate::pooling::estimates(&measured, runs.len() - measured.len(), horizon);
+fn summarize(preset: usize, seeds: &[Seed], runs: &[Measured], compared: Vec<Compared>) -> Ranked {
+    let failed = runs.iter().filter(|run| run.is_err()).count();
+    let mean = |objective: &Definition| {
+        Some(Estimate { failed, ..pool_of(objective.kind, runs).estimate()? })
+    };
+    let means = hms_trial::DEFINITIONS.iter().map(mean).collect();
+
     let mut hurts = Vec::new();
-    for &Compared { objective, better, difference, .. } in &compared {
-        if is_judged(objective) && better == Better::First {
+    for found in compared.iter().filter(|found| found.better == Better::First) {
+        let Some(objective) = found.objective.kind.map(ObjectiveKind::definition) else { continue };
+        if is_judged(objective.name) {
             let has_value = runs.iter().flatten().any(|run| objective.kind.value_in(run).is_some());
-            hurts.push(Hurt { objective, difference: difference.filter(|_| has_value) });
+            hurts.push(Hurt { objective, difference: found.difference.filter(|_| has_value) });
         }
     }
+
     let mut failures = Vec::new();
     for (seed, run) in seeds.iter().zip(runs) {
         if let Err(reason) = run {

@@ -136,10 +136,7 @@ pub fn read(
 
 /// The results of one stack on these seeds, before it is compared with any other.
 fn summarize(preset: usize, seeds: &[Seed], runs: &[Measured]) -> StackResult {
-    let mean = |kind| {
-        let values: Vec<f64> = runs.iter().filter_map(|run| value_of(run, kind)).collect();
-        estimate(&values, CONFIDENCE)
-    };
+    let mean = |kind| crate::trials::pool_of(kind, runs).estimate();
     let by_seed = seeds.iter().copied().zip(runs);
     let losses = by_seed.clone().filter_map(|(seed, run)| Some((seed, lost(run)?)));
     let failures = by_seed.filter_map(|(seed, run)| Some((seed, run.as_ref().err()?.clone())));

@@ -337,8 +337,12 @@ fn definition(name: &str) -> &'static Definition {
 }
 
 fn measured(of: &[(&str, Option<f64>)]) -> Measured {
+    // A run of a minute with requests and faults.
+    let all =
+        [of, &[("run_length", Some(60.0)), ("availability", Some(1.0)), ("recovered", Some(1.0))]]
+            .concat();
     let value = |definition: &Definition| {
-        of.iter().find(|(name, _)| *name == definition.name).and_then(|(_, value)| *value)
+        all.iter().find(|(name, _)| *name == definition.name).and_then(|(_, value)| *value)
     };
     Ok(DEFINITIONS.iter().map(value).collect())
 }
@@ -365,7 +369,7 @@ fn a_preset_hurts_where_it_is_shown_to_be_worse_and_nowhere_else() {
         rows(&|_| 0.01, Some(0.5)),
         rows(&|_| 0.0, None),
     ];
-    let ranked = rank(&presets, &seeds, &all, definition("client_loss"), 60.0);
+    let ranked = rank(&presets, &seeds, &all, definition("client_loss"));
     let order: Vec<&str> = ranked.iter().map(|found| presets[found.preset].name.as_str()).collect();
     assert_eq!(order, ["better", DEFAULT, "blind", "unsure", "worse"]);
     let hurts = |name: &str| -> Vec<(&str, Option<f64>)> {
@@ -392,7 +396,7 @@ fn a_preset_hurts_where_it_is_shown_to_be_worse_and_nowhere_else() {
     // Four presets and six objectives are twenty-four questions, which six seeds of one sign cannot
     // answer.
     let few: Vec<Vec<Measured>> = all.iter().map(|rows| rows[..6].to_vec()).collect();
-    let ranked = rank(&presets, &seeds[..6], &few, definition("client_loss"), 60.0);
+    let ranked = rank(&presets, &seeds[..6], &few, definition("client_loss"));
     assert!(
         ranked.iter().all(|found| found.hurts.is_empty() && found.harm() != Some(Harm::Excluded))
     );
@@ -404,11 +408,11 @@ fn what_a_preset_never_gives_is_worse_where_it_is_called_for() {
     let seeds: Vec<Seed> = (1..=12).map(Seed).collect();
     let rows = |outage: &dyn Fn(u32) -> Option<f64>| -> Vec<Measured> {
         (0..12)
-            .map(|place| measured(&[("client_outage", outage(place)), ("incidents", Some(2.0))]))
+            .map(|place| measured(&[("client_loss", Some(0.0)), ("client_outage", outage(place))]))
             .collect()
     };
     let all = [rows(&|place| Some(1.0 + 0.1 * f64::from(place))), rows(&|_| None)];
-    let ranked = rank(&presets, &seeds, &all, definition("client_loss"), 60.0);
+    let ranked = rank(&presets, &seeds, &all, definition("client_loss"));
     let blind = ranked.iter().find(|found| found.preset == 1).unwrap();
     let outage =
         DEFINITIONS.iter().position(|definition| definition.name == "client_outage").unwrap();
@@ -417,8 +421,6 @@ fn what_a_preset_never_gives_is_worse_where_it_is_called_for() {
         Some(60.0),
         "it never ended: the length of the run"
     );
-    // Absence counts as the longest time that was seen: eleven seeds of twelve are worse, and one
-    // is that very time.
     assert_eq!(blind.hurts, [Hurt { objective: definition("client_outage"), difference: None }]);
 }
 
@@ -427,7 +429,7 @@ fn less_is_better_where_the_objective_says_so_and_failed_trials_are_listed() {
     let presets = [DEFAULT, "slow", "dead"].map(named);
     let row = |value| vec![measured(&[("recovery_p95", Some(value))])];
     let all = [row(1.0), row(2.0), vec![Err("event limit reached".to_owned())]];
-    let ranked = rank(&presets, &[Seed(7)], &all, definition("recovery_p95"), 60.0);
+    let ranked = rank(&presets, &[Seed(7)], &all, definition("recovery_p95"));
     assert_eq!(ranked.iter().map(|found| found.preset).collect::<Vec<_>>(), [0, 1, 2]);
     assert_eq!((ranked[2].measured, &ranked[2].failures[0].0), (0, &Seed(7)));
     // One seed has no interval, so nothing is significant; a preset that was not measured does not

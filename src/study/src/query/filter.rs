@@ -2,6 +2,7 @@
 //!
 //! A comparison of one column with one value has a short form for the shell, in which `=` is enough
 //! and text needs no quotes: `kind=crash`. It also compares seeds with all their digits.
+//! `COLUMN is null` and `COLUMN is not null` ask for missing values.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -33,6 +34,7 @@ pub(super) struct ShortForm {
 /// What a filter means for the columns of a table.
 pub(super) enum Condition<'a> {
     Short(&'a ShortForm),
+    Null { column: &'a str, is_wanted: bool },
     Expression { text: &'a str, expression: &'a Expression },
 }
 
@@ -43,18 +45,28 @@ impl FromStr for Filter {
         let short = ShortForm::parse(text);
         let expression = Expression::parse(text).map(Expression::in_table_units);
         let is_condition = expression.as_ref().is_ok_and(|expression| !expression.is_name());
-        if short.is_none() && !is_condition {
+        if short.is_none() && !is_condition && null_test(text).is_none() {
             return Err("expected a column, one of = != < <= > >=, and a value, such as \
-                'availability<0.99'"
+                'availability<0.99'; or 'COLUMN is null'"
                 .to_owned());
         }
         Ok(Filter { text: text.to_owned(), short, expression })
     }
 }
 
+/// The column of a test for missing values, and whether those are wanted.
+fn null_test(text: &str) -> Option<(&str, bool)> {
+    let text = Some(text.trim()).filter(|text| !text.contains(SIGNS))?;
+    let missing = text.strip_suffix(" is null").map(|column| (column.trim(), true));
+    missing.or_else(|| Some((text.strip_suffix(" is not null")?.trim(), false)))
+}
+
 impl Filter {
     /// Decides between the short form and the expression: `kind == crash` can be read as both.
     pub(super) fn resolve(&self, schema: &Schema) -> PolarsResult<Condition<'_>> {
+        if let Some((column, is_wanted)) = null_test(&self.text) {
+            return Ok(Condition::Null { column, is_wanted });
+        }
         if let Some(short) = &self.short
             && self.is_short(short, schema)
         {
@@ -89,6 +101,7 @@ impl Condition<'_> {
     pub(super) fn columns(&self) -> Vec<&str> {
         match self {
             Condition::Short(short) => vec![short.column.as_str()],
+            Condition::Null { column, .. } => vec![column],
             Condition::Expression { expression, .. } => expression.names(),
         }
     }
@@ -97,6 +110,10 @@ impl Condition<'_> {
     pub(super) fn filter(&self, frame: &DataFrame) -> PolarsResult<DataFrame> {
         let mask = match self {
             Condition::Short(short) => short.mask(frame)?,
+            Condition::Null { column, is_wanted } => {
+                let fields = fields(frame.column(column)?)?;
+                fields.iter().map(|field| field.is_none() == *is_wanted).collect()
+            }
             Condition::Expression { text, expression } => evaluate(text, expression, frame)?,
         };
         frame.filter_seq(&mask)
@@ -187,7 +204,12 @@ impl ShortForm {
         let column = frame.column(&self.column)?;
         let value = self.value.as_str();
         let wrong = |expected: &str| {
-            let message = format!("`{}` holds {expected}, which `{value}` is not", self.column);
+            let column = &self.column;
+            let message = if ["null", "none", "-", ""].contains(&value.to_lowercase().as_str()) {
+                format!("no comparison finds a missing value: write '{column} is null'")
+            } else {
+                format!("`{column}` holds {expected}, which `{value}` is not")
+            };
             PolarsError::ComputeError(message.into())
         };
 
@@ -240,7 +262,10 @@ mod tests {
 
     #[test]
     fn short_forms_and_expressions_select_their_rows() {
-        let table: [(&str, &[u64]); 15] = [
+        let table: [(&str, &[u64]); 18] = [
+            ("detection_s is null", &[2]),
+            ("ratio is null", &[1]),
+            ("detection_s is not null", &[0, 1]),
             ("ratio > 1", &[2]),
             ("ratio != 2", &[0]),
             ("ratio < nan", &[]),
@@ -265,6 +290,7 @@ mod tests {
     #[test]
     fn mistakes_are_explained() {
         for (text, expected) in [
+            ("detection_s = null", "write 'detection_s is null'"),
             ("detection_s > soon", "holds numbers, which `soon` is not"),
             ("detection_s > 1 && start_ns > 1", "write `and`"),
             ("kind == 'crash' && start_ns > 1", "write `and`"),

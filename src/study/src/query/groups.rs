@@ -4,7 +4,7 @@ use polars::prelude::*;
 
 use super::Query;
 use super::filter::Condition;
-use crate::statistics::{CONFIDENCE, Moments};
+use super::values::Tally;
 
 /// Most groups.
 const GROUPS_MAX: usize = 1_000_000;
@@ -18,7 +18,7 @@ pub(super) struct Groups {
     keys: Option<DataFrame>,
     rows: Vec<u64>,
     /// By group, then by value.
-    moments: Vec<Moments>,
+    tallies: Vec<Tally>,
 }
 
 impl Groups {
@@ -34,17 +34,17 @@ impl Groups {
         let places = self.assign(&frame, &query.by)?;
 
         let width = query.values.len();
-        self.moments.resize(self.rows.len() * width, Moments::default());
-        for (index, name) in query.values.iter().enumerate() {
-            let column = frame.column(name)?;
-            polars_ensure!(!column.dtype().is_string(), ComputeError: "`{}` holds text, which has no mean: group by it", name);
+        let empty = query.values.iter().map(|name| Tally::new(name, frame.schema()));
+        let empty: Vec<Tally> = empty.collect();
+        while self.tallies.len() < self.rows.len() * width {
+            self.tallies.extend(&empty);
+        }
 
+        for (index, name) in query.values.iter().enumerate() {
             // In the order of the rows, so that the last digits do not depend on threads.
-            for (value, place) in column.cast(&DataType::Float64)?.f64()?.iter().zip(&places) {
-                if let Some(value) = value.filter(|value| !value.is_nan()) {
-                    self.moments[place * width + index].add(value);
-                }
-            }
+            super::values::for_each(name, &frame, |row, value, observation| {
+                self.tallies[places[row] * width + index].add(value, observation);
+            })?;
         }
         Ok(())
     }
@@ -90,34 +90,30 @@ impl Groups {
             groups.clone().map(|group| group as IdxSize).collect(),
         );
         let keys = self.keys.iter().flat_map(DataFrame::columns);
-        let mut columns =
-            keys.map(|column| column.take(&places)).collect::<PolarsResult<Vec<_>>>()?;
-        columns.push(
-            UInt64Chunked::from_iter_values("rows".into(), groups.map(|group| self.rows[group]))
-                .into_column(),
-        );
+        let mut keys = keys.map(|column| column.take(&places)).collect::<PolarsResult<Vec<_>>>()?;
+
+        let rows = groups.map(|group| self.rows[group]);
+        let mut figures = vec![UInt64Chunked::from_iter_values("rows".into(), rows).into_column()];
         if !query.values.is_empty() {
             let names = (0..places.len()).map(|row| query.values[row % width].as_str());
-            let counts = self.moments.iter().map(|moments| moments.count() as u64);
-            let figure = |name: &str, of: fn(&Moments) -> Option<f64>| {
-                Float64Chunked::from_iter_options(name.into(), self.moments.iter().map(of))
-                    .into_column()
-            };
-            columns.extend([
-                StringChunked::from_iter_values("column".into(), names).into_column(),
-                UInt64Chunked::from_iter_values("count".into(), counts).into_column(),
-                figure("mean", |moments| Some(moments.estimate(CONFIDENCE)?.mean)),
-                figure("low", |moments| Some(moments.estimate(CONFIDENCE)?.interval()?.0)),
-                figure("high", |moments| Some(moments.estimate(CONFIDENCE)?.interval()?.1)),
-                figure("min", |moments| Some(moments.range()?.0)),
-                figure("max", |moments| Some(moments.range()?.1)),
-            ]);
+            figures.push(StringChunked::from_iter_values("column".into(), names).into_column());
+            figures.extend(Tally::columns(&self.tallies));
         }
-        let table = DataFrame::new(places.len(), columns)?;
-        if query.by.is_empty() || table.height() == 0 {
+
+        // The names of the figures are fixed, so a group's column of such a name gives way.
+        let mut by = query.by.clone();
+        for (key, name) in keys.iter_mut().zip(&mut by) {
+            if figures.iter().any(|figure| figure.name() == key.name()) {
+                *name = format!("by_{name}");
+                key.rename(name.as_str().into());
+            }
+        }
+
+        let table = DataFrame::new(places.len(), [keys, figures].concat())?;
+        if by.is_empty() || table.height() == 0 {
             return Ok(table);
         }
-        table.sort(&query.by, SortMultipleOptions::default().with_maintain_order(true))
+        table.sort(&by, SortMultipleOptions::default().with_maintain_order(true))
     }
 }
 

@@ -8,6 +8,7 @@
 
 mod filter;
 mod groups;
+mod values;
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -34,6 +35,7 @@ pub struct Query {
     /// Columns whose values make a group.
     pub by: Vec<String>,
     /// Columns of numbers or flags. Nulls are left out, and `count` says how many values remain.
+    /// The objectives of runs are pooled as in a sweep.
     pub values: Vec<String>,
 }
 
@@ -52,7 +54,8 @@ pub enum QueryError {
 }
 
 /// The columns of the groups and `rows`; with values also `column`, `count`, `mean`, `low`, `high`
-/// (95 % interval), `min` and `max`.
+/// (95 % interval), `min`, `max` and `censored_rows`. A group's column that has one of these names
+/// becomes `by_NAME`.
 #[derive(Clone, Debug)]
 pub struct QueryResult(DataFrame);
 
@@ -137,6 +140,7 @@ impl Query {
             );
             polars_bail!(ComputeError: "there is no column `{}`: {}", name, help);
         }
+        named.extend(self.values.iter().flat_map(|name| values::companions(name, schema)));
         if named.is_empty() {
             named.extend(known.last());
         }
@@ -153,7 +157,8 @@ impl QueryResult {
         write_table(self.0, format, out)
     }
 
-    /// The names of the columns and then the rows, for reading: numbers have six digits.
+    /// The names of the columns and then the rows, for reading. Numbers have six digits, and a mean
+    /// with censored rows is marked as a lower bound.
     pub fn lines(&self) -> Vec<Vec<String>> {
         let field = |value: AnyValue<'_>| match value {
             AnyValue::Null => "-".to_owned(),
@@ -162,10 +167,21 @@ impl QueryResult {
             }
             other => other.str_value().into_owned(),
         };
-        let columns = || self.0.columns().iter();
-        let rows = (0..self.0.height()).map(|row| {
-            columns().map(|column| field(column.get(row).unwrap_or_default())).collect()
-        });
+        let censored = self.0.columns().last().filter(|last| last.name() == values::CENSORED);
+        let is_bound = |row| censored.and_then(|counts| counts.u64().ok()?.get(row)) > Some(0);
+        let has_bounds = (0..self.0.height()).any(is_bound);
+        let shown = self.0.width() - usize::from(censored.is_some() && !has_bounds);
+        let columns = || self.0.columns()[..shown].iter();
+
+        let cell = |column: &Column, row: usize| {
+            let text = field(column.get(row).unwrap_or_default());
+            match column.name().as_str() {
+                "mean" if is_bound(row) => format!("≥ {text}"),
+                "high" if is_bound(row) => "-".to_owned(),
+                _ => text,
+            }
+        };
+        let rows = (0..self.0.height()).map(|row| columns().map(|one| cell(one, row)).collect());
         std::iter::once(columns().map(|column| column.name().to_string()).collect())
             .chain(rows)
             .collect()

@@ -10,7 +10,6 @@ mod friedman;
 mod moments;
 mod ranks;
 mod run_length;
-mod two_pass;
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -23,7 +22,6 @@ pub use hms_evolve::proof::{bootstrap, holm, paired};
 pub use moments::Moments;
 pub use ranks::{quantile_interval, superiority};
 pub use run_length::{enough, sample_size, warmup};
-pub(crate) use two_pass::{MeanPass, VariancePass};
 
 /// Default confidence of intervals.
 pub const CONFIDENCE: f64 = 0.95;
@@ -37,6 +35,9 @@ pub struct Estimate {
     /// Half the width of the interval, in the same unit; `None` for a single value, which says
     /// nothing about the variance.
     pub half_width: Option<f64>,
+    /// The ends of the interval, if they are not equally far from the mean.
+    #[serde(skip)]
+    pub ends: Option<(f64, f64)>,
     /// The runs that give a value.
     pub count: usize,
     /// Those among them that ended before the event that they were to time. With any, a time is a
@@ -78,13 +79,7 @@ impl Pooling {
 impl Estimate {
     /// The ends of the interval.
     pub fn interval(&self) -> Option<(f64, f64)> {
-        let half = self.half_width?;
-        // A time per event is skewed if events are few, and its logarithm hardly is.
-        if self.pooling == Pooling::Totals && self.mean > 0.0 {
-            let factor = libm::exp(half / self.mean);
-            return Some((self.mean / factor, self.mean * factor));
-        }
-        Some((self.mean - half, self.mean + half))
+        self.ends.or(self.half_width.map(|half| (self.mean - half, self.mean + half)))
     }
 
     /// Whether the interval excludes zero: for a difference, that the two are not the same.
@@ -99,16 +94,12 @@ impl Estimate {
 /// If `confidence` is not between 0 and 1.
 pub fn estimate(values: &[f64], confidence: f64) -> Option<Estimate> {
     assert!(confidence > 0.0 && confidence < 1.0, "a confidence of {confidence}");
-    let mut first = MeanPass::default();
-    values.iter().for_each(|value| first.add(*value));
-    let mut second = first.finish();
-    values.iter().for_each(|value| second.add(*value));
-    second.finish(confidence)
+    Moments::of(values).estimate(confidence)
 }
 
 /// Standard errors on either side of a mean that an interval of this confidence has: a quantile of
 /// Student's t. It is kept, since a table needs the same one thousands of times.
-fn errors(confidence: f64, freedom: usize) -> f64 {
+pub(crate) fn errors(confidence: f64, freedom: usize) -> f64 {
     static KNOWN: Mutex<BTreeMap<(u64, usize), f64>> = Mutex::new(BTreeMap::new());
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     let found = known.entry((confidence.to_bits(), freedom));

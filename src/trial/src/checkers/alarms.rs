@@ -12,9 +12,10 @@
 //!   failed, from any load.
 //!
 //! Every other alarm is false. The same alarm from several nodes counts several times, as with
-//! suspicions. Alarms count from the end of the warm-up on.
+//! suspicions. Alarms count from the end of the warm-up on, and so do the false ones that still
+//! stand then: otherwise, a stack would gain by raising them sooner.
 
-use hms_machine::{AgentId, Cause, Instant, NodeId, ServiceId};
+use hms_machine::{AgentId, BreakerState, Cause, Instant, NodeId, Record, ServiceId};
 use hms_scenario::model::Scenario;
 use hms_sim::services::placement::Placement;
 use hms_sim::world::{BUCKET, HarmRow, REACH, TraceKind, TraceRow};
@@ -56,6 +57,14 @@ impl Alarms {
         self.kinds.iter().map(|kind| kind.wrong).sum()
     }
 
+    fn count(&mut self, of: DetectionKind, is_wrong: bool) {
+        let wrong = usize::from(is_wrong);
+        match self.kinds.iter_mut().find(|kind| kind.of == of) {
+            Some(kind) => (kind.raised, kind.wrong) = (kind.raised + 1, kind.wrong + wrong),
+            None => self.kinds.push(Kind { of, raised: 1, wrong }),
+        }
+    }
+
     /// The same without suspicions of hosts.
     pub fn wrong_but_suspicions(&self) -> usize {
         self.kinds
@@ -82,26 +91,77 @@ pub(crate) fn check(evidence: &Evidence<'_>) -> Alarms {
     let mut judge = Judge::new(evidence);
     let mut alarms = Alarms::default();
     let warmup = Instant::ZERO + evidence.scenario.run.warmup;
+    let mut standing = Standing::default();
     for row in evidence.trace {
-        let (record, justified) = match row.kind {
-            TraceKind::Stack { record, justified, .. } => (record, justified),
+        let is_warm = row.at >= warmup;
+        if !is_warm {
+            standing.withdraw(&row.kind);
+        }
+
+        let (node, record, justified) = match row.kind {
+            TraceKind::Stack { node, record, justified } => (node, record, justified),
             TraceKind::AgentStarting { agent, node } => {
                 judge.homes[agent.index()] = node;
                 continue;
             }
             _ => continue,
         };
-        let Some(seen) = seen(record).filter(|_| row.at >= warmup) else { continue };
+        let Some(seen) = seen(record) else { continue };
+
         // The simulator judges suspicions only; all other records carry the mark in any case.
         let is_right = justified && seen.kind == DetectionKind::Suspicion;
-        let wrong = usize::from(!is_right && !judge.explains(&seen, row.at));
-        match alarms.kinds.iter_mut().find(|kind| kind.of == seen.kind) {
-            Some(kind) => (kind.raised, kind.wrong) = (kind.raised + 1, kind.wrong + wrong),
-            None => alarms.kinds.push(Kind { of: seen.kind, raised: 1, wrong }),
+        let is_wrong = !is_right && !judge.explains(&seen, row.at);
+        if is_warm {
+            alarms.count(seen.kind, is_wrong);
+        } else if is_wrong {
+            standing.raise(node, seen);
         }
     }
+
+    standing.0.iter().for_each(|(_, seen)| alarms.count(seen.kind, true));
     alarms.kinds.sort_unstable_by_key(|kind| kind.of);
     alarms
+}
+
+/// The false alarms of the warm-up that have not been withdrawn, each with the node that raised it.
+#[derive(Default)]
+struct Standing(Vec<(NodeId, Seen)>);
+
+impl Standing {
+    fn raise(&mut self, node: NodeId, seen: Seen) {
+        if !self.0.contains(&(node, seen)) {
+            self.0.push((node, seen));
+        }
+    }
+
+    /// Removes the alarms that end with a row of the trace.
+    fn withdraw(&mut self, row: &TraceKind) {
+        use DetectionKind::{Breaker, Degradation, Ejection, Failure, NodeDegradation, Suspicion};
+
+        let (node, record) = match *row {
+            TraceKind::Stack { node, record, .. } => (node, record),
+            TraceKind::NodeDown(down) => return self.0.retain(|(node, _)| *node != down),
+            // What a host has found of a process ends with that process.
+            TraceKind::AgentStarting { agent, node } => (node, Record::AgentHealthy(agent)),
+            _ => return,
+        };
+        let (kinds, subject): (&[DetectionKind], _) = match record {
+            Record::Trusted(peer) => (&[Suspicion], Subject::Node(peer)),
+            Record::NodeHealthy(peer) => (&[NodeDegradation], Subject::Node(peer)),
+            Record::AgentHealthy(agent) | Record::RecoveryWithdrawn(agent) => {
+                (&[Failure, Degradation], Subject::Agent(agent))
+            }
+            Record::Readmitted(agent) => (&[Ejection], Subject::Agent(agent)),
+            Record::Breaker { state: BreakerState::Open, .. } => return,
+            Record::Breaker { service, agent, .. } => {
+                (&[Breaker], agent.map_or(Subject::Service(service), Subject::Agent))
+            }
+            _ => return,
+        };
+        self.0.retain(|(raiser, seen)| {
+            (*raiser, seen.subject) != (node, subject) || !kinds.contains(&seen.kind)
+        });
+    }
 }
 
 struct Judge<'a> {

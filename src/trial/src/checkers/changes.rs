@@ -89,10 +89,18 @@ impl Change {
             .map(|(at, _, text)| (*at, text.as_str()))
     }
 
-    /// Why it was made, or why a plan changed nothing; for a push, what it changes.
-    pub fn reason(&self) -> &str {
+    /// Why it was made, or why a plan changed nothing; for a push, what it changes. Its
+    /// [objection](Change::objection) follows.
+    pub fn reason(&self) -> String {
         let steps = [ChangeStep::Advised, ChangeStep::Kept, ChangeStep::Validated];
-        steps.into_iter().find_map(|step| self.step(step)).map_or("", |(_, text)| text)
+        let purpose = steps.into_iter().find_map(|step| self.step(step)).map(|(_, text)| text);
+        purpose.into_iter().chain(self.objection()).collect::<Vec<_>>().join("; ")
+    }
+
+    /// Why it was refused or rolled back, if it was.
+    pub fn objection(&self) -> Option<&str> {
+        let (_, why) = self.step(ChangeStep::Refused).or(self.step(ChangeStep::RollingBack))?;
+        Some(why).filter(|why| !why.is_empty())
     }
 
     /// When it ended.

@@ -11,7 +11,7 @@
 //! cut off). A mistake ends when the observer trusts again, when the peer goes down or is paused
 //! (it is right then), when the observer crashes, or with the run. T_MR and P_A count only the
 //! pairs of a host and one of its [monitors](Monitors). Everything but T_D is measured from the end
-//! of the warm-up on.
+//! of the warm-up on, and a mistake that stands then counts as if it began then.
 
 use hms_machine::sort::SharedSort;
 use hms_machine::sorted::{SortedMap, SortedSet};
@@ -231,24 +231,25 @@ impl Reader {
             *suspected = true;
             self.detections.push((at - *since).as_secs_f64());
         }
-        if at < self.warmup {
-            return;
-        }
-        self.suspicions += 1;
-        if !justified {
-            self.count += 1;
-            self.count_of_monitors += usize::from(self.monitors.include(observer, peer));
+        if justified {
+            self.suspicions += usize::from(at >= self.warmup);
+        } else {
+            self.correct(|one, other| (one, other) == (observer, peer), at);
             self.mistakes.insert((observer, peer), at);
         }
     }
 
+    /// Counts the mistakes that end, unless that is within the warm-up.
     fn correct(&mut self, ends: impl Fn(NodeId, NodeId) -> bool, at: Instant) {
         self.mistakes.retain(|(observer, peer), since| {
             let over = ends(*observer, *peer);
-            if over {
-                let seconds = at.saturating_since(*since).as_secs_f64();
+            if over && at >= self.warmup {
+                let seconds = at.saturating_since(self.warmup.max(*since)).as_secs_f64();
+                self.suspicions += 1;
+                self.count += 1;
                 self.mistaken += seconds;
                 if self.monitors.include(*observer, *peer) {
+                    self.count_of_monitors += 1;
                     self.mistaken_of_monitors += seconds;
                 }
             }
@@ -302,6 +303,20 @@ mod tests {
         let made = made("", trace, &Harm::default());
         let monitors = Monitors { hosts: 4, next, ingress_nodes: 0, are_off: false };
         check(&made.scenario.cluster, &made.trace, &made.timeline, monitors, secs(0))
+    }
+
+    #[test]
+    fn a_mistake_that_stands_when_the_warm_up_ends_counts_from_then() {
+        let trace = vec![
+            suspected(1, 0, 1, false),
+            suspected(2, 2, 3, false),
+            trusted(3, 2, 3),
+            trusted(30, 0, 1),
+        ];
+        let made = made("", trace, &Harm::default());
+        let monitors = Monitors { hosts: 4, next: 3, ingress_nodes: 0, are_off: false };
+        let found = check(&made.scenario.cluster, &made.trace, &made.timeline, monitors, secs(20));
+        assert_eq!((found.mistakes, found.mistake_duration), (1, Some(10.0)));
     }
 
     #[test]

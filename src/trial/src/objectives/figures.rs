@@ -8,7 +8,7 @@ use hms_stack::Configuration;
 use hms_stack::script::{Decision, PREFIX};
 
 use super::reader::{latency, mean_latency};
-use super::{Definition, ObjectiveKind, Unit};
+use super::{Definition, ObjectiveKind, Observable, Scaling, Unit};
 use crate::Outcome;
 use crate::overdue::AllRequests;
 
@@ -29,6 +29,8 @@ const CALLS: &str = ".calls";
 pub struct Figure {
     /// That of an objective, `load.NAME.OBJECTIVE` or `script.NAME`.
     pub name: String,
+    /// The objective that it is; `None` for a further figure.
+    pub kind: Option<ObjectiveKind>,
     /// The unit of its values.
     pub unit: Unit,
     /// Whether more is better.
@@ -38,8 +40,14 @@ pub struct Figure {
 }
 
 impl From<&Definition> for Figure {
-    fn from(&Definition { name, unit, maximise, help, .. }: &Definition) -> Figure {
-        Figure { name: name.to_owned(), unit, maximise, help }
+    fn from(&Definition { kind, name, unit, maximise, help, .. }: &Definition) -> Figure {
+        Figure { name: name.to_owned(), kind: Some(kind), unit, maximise, help }
+    }
+}
+
+impl From<ObjectiveKind> for Figure {
+    fn from(kind: ObjectiveKind) -> Figure {
+        kind.definition().into()
     }
 }
 
@@ -48,29 +56,52 @@ impl Figure {
     pub fn further(scenario: &Scenario, stack: &Configuration) -> Vec<Figure> {
         let mut figures = Vec::new();
         for (_, load) in separate_loads(scenario) {
-            let own = |kind| Figure { name: name_of(load, kind), ..kind.definition().into() };
-            figures.extend(OF_LOADS.map(own));
+            figures.extend(OF_LOADS.map(|kind| Figure::of_load(name_of(load, kind), kind)));
         }
 
         for declared in stack.script.iter().flat_map(|script| script.figures()) {
-            let name = declared.key.to_owned();
-            figures.push(Figure {
-                name,
-                unit: Unit::Count,
-                maximise: declared.maximise,
-                help: declared.help,
-            });
+            let (maximise, help) = (declared.maximise, declared.help);
+            figures.push(Figure { maximise, help, ..Figure::of_script(declared.key.to_owned()) });
         }
         for decision in Decision::ALL.into_iter().filter(|one| stack.script_for(*one).is_some()) {
             let help = "How often this function of the script was called, whole run.";
-            figures.push(Figure {
-                name: calls_of(decision.function()),
-                unit: Unit::Count,
-                maximise: false,
-                help,
-            });
+            figures.push(Figure { help, ..Figure::of_script(calls_of(decision.function())) });
         }
         figures
+    }
+
+    /// The further figure of a name, as far as the name tells: only its script knows whether more
+    /// of a script's figure is better.
+    pub fn further_named(name: &str) -> Option<Figure> {
+        if name.starts_with(PREFIX) {
+            return Some(Figure::of_script(name.to_owned()));
+        }
+        Some(Figure::of_load(name.to_owned(), Figure::objective_of_load(name)?))
+    }
+
+    fn of_load(name: String, kind: ObjectiveKind) -> Figure {
+        Figure { name, kind: None, ..kind.into() }
+    }
+
+    fn of_script(name: String) -> Figure {
+        let help = "A figure of the script.";
+        Figure { name, kind: None, unit: Unit::Count, maximise: false, help }
+    }
+
+    fn objective_of_load(name: &str) -> Option<ObjectiveKind> {
+        let (_, objective) = name.strip_prefix("load.")?.rsplit_once('.')?;
+        ObjectiveKind::named(objective).filter(|kind| OF_LOADS.contains(kind))
+    }
+
+    /// What a run observes of it.
+    pub fn observed(&self) -> Observable {
+        self.kind.map_or(Observable::Number, |kind| kind.definition().observed)
+    }
+
+    /// How its value on a scaled model is converted to full size.
+    pub fn scaling(&self) -> Scaling {
+        let kind = self.kind.or_else(|| Figure::objective_of_load(&self.name));
+        kind.map_or(Scaling::Unscaled, |kind| kind.definition().scaling)
     }
 
     /// The function of a script whose calls it counts, if it does.

@@ -1,12 +1,12 @@
-//! Defines every objective: name, unit, window and meaning. Objectives are computed from what
-//! really happened, not from what nodes believed.
+//! Defines every objective: name, unit, window, meaning, and [what a run observes](Observable) of it.
+//! Objectives are computed from what really happened, not from what nodes believed.
 //!
 //! The window of every objective is from the end of the warm-up to the end of the run, unless its
 //! definition says otherwise: incidents count by the beginning of their fault, requests by their
 //! start.
 //!
-//! Each objective is defined so that a stack cannot improve it by serving clients worse, or by
-//! detecting less. **Times of incidents** count a censored time (never detected, never recovered)
+//! No stack can improve an objective by detecting less. Where it can by something else that helps
+//! nobody, the row names that [`Loophole`]. **Times of incidents** count a censored time (never detected, never recovered)
 //! as the length of the run ([`Incident::detection_or_worst`] and its like); an incident whose
 //! fault begins in the last tenth of the run, or its last ten seconds, is excluded, for every
 //! configuration. **Requests that wait at the end** of the run for unusually long (twice as long as
@@ -70,6 +70,8 @@ impl Unit {
 pub enum Missing {
     /// Something failed to happen: the worst value, unless there was no occasion for it.
     Never,
+    /// No caller was affected: the best value. Only in tables of schema 1, it may also be censored.
+    NoOutage,
     /// No mistake was made: the best value, unless nothing was detected either.
     NoMistake,
     /// Nothing had to be repaired or rebuilt: the best value, unless a fault was left unrepaired.
@@ -79,6 +81,41 @@ pub enum Missing {
     NothingBad,
     /// No fault called for it. A run censors these figures itself, so nothing replaces them.
     NoOccasion,
+}
+
+/// What a run observes of an objective. That decides how runs are pooled and how two sides are
+/// compared, in every command.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Observable {
+    /// A share, a rate or an amount. Runs are pooled by their mean.
+    Number,
+    /// A time that the end of the run may cut short. Runs are pooled by their mean, which is a lower
+    /// bound if any of them is censored.
+    Time(Censoring),
+    /// Mistakes, and the time in which they could have happened. Runs are pooled and compared as a
+    /// rate, all mistakes by all time, and only the result is inverted.
+    TimeBetweenMistakes,
+    /// Mistakes, and how long they lasted. Runs are pooled as all that time by all mistakes.
+    TimePerMistake,
+}
+
+/// The share among a run's objectives that says whether a time of it is censored.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Censoring {
+    /// This share of the faults was cut short, and any is enough.
+    Any(ObjectiveKind),
+    /// This share of the faults was timed to its end, and the figure needs so much. A quantile is
+    /// only affected if it lies among the others.
+    Below(ObjectiveKind, f64),
+}
+
+/// A way to improve an objective that helps nobody, and that no limit of a search closes.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Loophole {
+    /// What a stack would do.
+    pub by: &'static str,
+    /// The objective that gets worse by it.
+    pub closed_by: ObjectiveKind,
 }
 
 /// How a value that was measured on a [scaled model](crate::scaled) is converted to full size.
@@ -107,6 +144,10 @@ pub struct Definition {
     pub missing: Missing,
     /// How the value of a scaled model is converted to full size.
     pub scaling: Scaling,
+    /// What a run observes of it.
+    pub observed: Observable,
+    /// How a search could improve it in vain.
+    pub loophole: Option<Loophole>,
     /// What exactly is measured.
     pub help: &'static str,
 }
@@ -131,6 +172,8 @@ pub struct Objective {
 macro_rules! definitions {
     ($(
         $kind:ident = $name:literal, $unit:ident, $maximise:ident, $missing:ident, $scaling:ident,
+        $(observes $observed:expr,)?
+        $(loophole $by:literal => $closed_by:ident,)?
         $help:literal;
     )*) => {
         /// Names an objective in code. Files, flags and tables use its [name](Self::name).
@@ -147,6 +190,8 @@ macro_rules! definitions {
             maximise: $maximise,
             missing: Missing::$missing,
             scaling: Scaling::$scaling,
+            observed: [$($observed,)? Observable::Number][0],
+            loophole: [$(Some(Loophole { by: $by, closed_by: ObjectiveKind::$closed_by }),)? None][0],
             help: $help,
         }),*];
     };
@@ -185,6 +230,16 @@ impl ObjectiveKind {
 const MAXIMISE: bool = true;
 const MINIMISE: bool = false;
 
+/// A time that is censored unless so much of the faults was timed to its end.
+const fn time_needing(share: f64, of: ObjectiveKind) -> Observable {
+    Observable::Time(Censoring::Below(of, share))
+}
+
+/// A time that is censored if this share is above zero.
+const fn time_cut_by(share: ObjectiveKind) -> Observable {
+    Observable::Time(Censoring::Any(share))
+}
+
 // Each row has the fields of a `Definition`, in their order. Add a new objective at the end; the
 // compiler then asks for its arm in `Reader::value`.
 definitions! {
@@ -194,22 +249,27 @@ definitions! {
         unusually long, and so do the requests that stalled clients of a closed load would have \
         sent.";
     ClientOutage = "client_outage", Seconds, MINIMISE, Never, Unscaled,
+        observes time_needing(1.0, ObjectiveKind::Restored),
         "Mean client outage over all faults, detected or not: the time after the start of a fault \
         in which the success rate of clients, or of callers of an affected service, was below its \
         earlier level. It is 0 without an outage, and the length of the run if the outage never \
         ended (censored). Outages with other causes (a push, a host that leaves, a fault in the \
         warm-up, overload) add to the sum; without faults, this is their sum.";
     ClientOutageP50 = "client_outage_p50", Seconds, MINIMISE, Never, Unscaled,
+        observes time_needing(0.51, ObjectiveKind::Restored),
+        loophole "adding short outages" => ClientOutage,
         "Median outage of clients over faults with an outage, or over these and the outages with \
         other causes if that is more; 0 if there was none.";
     ClientOutageP95 = "client_outage_p95", Seconds, MINIMISE, Never, Unscaled,
+        observes time_needing(1.0, ObjectiveKind::Restored),
+        loophole "adding short outages" => ClientOutage,
         "95th percentile of the outage of clients, counted in the same way.";
     Suffered = "suffered", Ratio, MINIMISE, Never, Unscaled,
         "Faults that caused an outage for clients or for callers of an affected service / faults.";
     FalseAlarms = "false_alarms", PerNodeHour, MINIMISE, Never, Unscaled,
         "Alarms per node and hour that no fault, no after-effect of a fault and no real refusal of \
         requests explains. All kinds count: suspicion, failure, degradation of a replica or node, \
-        ejection, breaker.";
+        ejection, breaker. One that still stands when the warm-up ends counts too.";
     Availability = "availability", Ratio, MAXIMISE, Never, Unscaled,
         "Success rate: requests that succeeded in time, including fallback responses / requests \
         ended, over all loads. A request that is still open at the end of the run and has waited \
@@ -240,28 +300,34 @@ definitions! {
     Detected = "detected", Ratio, MAXIMISE, NoOccasion, Unscaled,
         "Faults detected by some node / faults that had an effect.";
     DetectionP50 = "detection_p50", Seconds, MINIMISE, NoOccasion, Unscaled,
+        observes time_needing(0.51, ObjectiveKind::Detected),
         "Median time to detect (see MTTD): from the first effect of a fault to its first \
         detection. A fault that was never detected is censored at the length of the run.";
     DetectionP99 = "detection_p99", Seconds, MINIMISE, NoOccasion, Unscaled,
+        observes time_needing(1.0, ObjectiveKind::Detected),
         "99th percentile of the time to detect: from the first effect of a fault to its first \
         detection. A fault that was never detected is censored at the length of the run.";
     Recovered = "recovered", Ratio, MAXIMISE, Never, Unscaled,
         "Faults from which the cluster had fully recovered by the end of the run / faults.";
     RecoveryP50 = "recovery_p50", Seconds, MINIMISE, NoOccasion, Unscaled,
+        observes time_needing(0.51, ObjectiveKind::Recovered),
         "Median time to recover (see MTTR): from when recovery was possible (the end of a lasting \
         fault, the start of a momentary one) until full recovery. A fault that was never detected \
         or never recovered from is censored at the length of the run.";
     RecoveryP95 = "recovery_p95", Seconds, MINIMISE, NoOccasion, Unscaled,
+        observes time_needing(0.96, ObjectiveKind::Recovered),
         "95th percentile of the time to recover, counted in the same way.";
     FalsePositives = "false_positives", PerNodeHour, MINIMISE, Never, Unscaled,
         "Wrong alarms of all kinds per node and hour: suspicions of hosts that were up, running \
         and reachable from the node that suspected them, whatever else may explain them, and \
         false alarms of the other kinds.";
     FalsePositiveShare = "false_positive_share", Ratio, MINIMISE, NoMistake, Unscaled,
+        loophole "suspecting a dead host again and again" => FalsePositives,
         "Suspicions of hosts that were up, running and reachable from the node that suspected them \
         / suspicions. It judges the failure detectors only; other kinds of alarm count in \
         false_positives.";
     StateKept = "state_kept", Ratio, MAXIMISE, NothingToRepair, Unscaled,
+        loophole "restarting healthy replicas" => NeedlessRecoveries,
         "Acknowledged journal entries still there when state was rebuilt / entries acknowledged \
         before, whole run.";
     Restarts = "restarts", Count, MINIMISE, Never, Unscaled,
@@ -269,22 +335,28 @@ definitions! {
     OverheadCpu = "overhead_cpu", Ratio, MINIMISE, Never, Unscaled,
         "CPU time of the stack / CPU time of the hosts (cores x time), whole run.";
     OverheadBytes = "overhead_bytes", Ratio, MINIMISE, Never, Unscaled,
+        loophole "sending more attempts" => AttemptsPerRequest,
         "Bytes of the stack's messages / bytes of all messages, whole run.";
     StackMessages = "stack_messages", PerNodeSecond, MINIMISE, Never, Unscaled,
         "Messages sent by the stack per node and second, whole run.";
     StackTraffic = "stack_traffic", BytesPerNodeSecond, MINIMISE, Never, Unscaled,
         "Bytes sent by the stack per node and second, whole run.";
-    ServiceRecoveryP50 = "service_recovery_p50", Seconds, MINIMISE, Never, Unscaled,
+    ServiceRecoveryP50 = "service_recovery_p50", Seconds, MINIMISE, NoOutage, Unscaled,
+        observes time_needing(0.51, ObjectiveKind::Restored),
+        loophole "detecting later" => RestoreMean,
         "Median time to mitigate, over faults with an outage: from the first detection (or from \
         when state was reachable again) until the success rate of clients and of callers of \
         affected services was back at its earlier level. A fault that was never detected or never \
         mitigated is censored at the length of the run.";
-    ServiceRecoveryP95 = "service_recovery_p95", Seconds, MINIMISE, Never, Unscaled,
+    ServiceRecoveryP95 = "service_recovery_p95", Seconds, MINIMISE, NoOutage, Unscaled,
+        observes time_needing(1.0, ObjectiveKind::Restored),
+        loophole "detecting later" => RestoreMean,
         "95th percentile of the time to mitigate, counted in the same way.";
     Restored = "restored", Ratio, MAXIMISE, Never, Unscaled,
         "Faults that were mitigated or caused no outage / (faults + outages with other causes that \
         never ended).";
     FirstAttempt = "first_attempt", Ratio, MAXIMISE, NothingToRepair, Unscaled,
+        loophole "restarting healthy replicas" => NeedlessRecoveries,
         "Replica failures repaired by the first recovery action, as verified by the stack and by a \
         successful request / replica failures for which there was a recovery action, whole run.";
     Recoveries = "recoveries", Count, MINIMISE, Never, Unscaled,
@@ -294,8 +366,11 @@ definitions! {
     Quarantined = "quarantined", Count, MINIMISE, Never, Unscaled,
         "Requests quarantined as poisonous, whole run.";
     MistakeDuration = "mistake_duration", Seconds, MINIMISE, NoMistake, Unscaled,
+        observes Observable::TimePerMistake,
+        loophole "making more mistakes, as long as they are short" => QueryAccuracy,
         "Mean time from an unjustified suspicion until it was corrected (T_M of Chen et al. 2002).";
     MistakeRecurrence = "mistake_recurrence", Seconds, MAXIMISE, NoMistake, Unscaled,
+        observes Observable::TimeBetweenMistakes,
         "Mean time between a monitor's unjustified suspicions of one host: time in which both \
         work / such suspicions (T_MR).";
     QueryAccuracy = "query_accuracy", Ratio, MAXIMISE, NoMistake, Unscaled,
@@ -311,14 +386,17 @@ definitions! {
     StateLost = "state_lost", Count, MINIMISE, Never, Unscaled,
         "Acknowledged journal entries that were gone when state was rebuilt, whole run.";
     StateWhole = "state_whole", Ratio, MAXIMISE, NothingToRepair, Unscaled,
+        loophole "restarting healthy replicas" => NeedlessRecoveries,
         "Starts after which all acknowledged entries were still there / starts of replicas that \
         had acknowledged some, whole run.";
     BreakerOpens = "breaker_opens", Count, MINIMISE, Never, Unscaled,
         "Times that a breaker opened from closed, whole run.";
     BreakerReaction = "breaker_reaction", Seconds, MINIMISE, NothingBad, Unscaled,
+        loophole "never opening a breaker" => ClientLoss,
         "Longest time from the outcome that exceeded a breaker's threshold to its opening, whole \
         run; measured with full detail only.";
     GoodputKept = "goodput_kept", Ratio, MAXIMISE, Never, Unscaled,
+        loophole "serving fewer requests between the faults" => Goodput,
         "Successful requests per second while an incident is open / the same while none is open.";
     OverheadCpuHealth = "overhead_cpu_health", Ratio, MINIMISE, Never, Unscaled,
         "CPU time of health monitoring / CPU time of the hosts, whole run.";
@@ -347,6 +425,7 @@ definitions! {
         requests count as attempts, and a call that was never sent counts as one, so 1 means no \
         retry and no hedged request.";
     WastedWork = "wasted_work", Ratio, MINIMISE, NothingBad, Unscaled,
+        loophole "keeping callers waiting for longer" => LatencyAllP99,
         "Worker time of requests whose caller had stopped waiting when they ended (timeout, \
         deadline, a faster hedged request) / worker time of all requests that ended, over all \
         services. The time for which a request holds a worker while it hangs or waits for a call \
@@ -367,11 +446,13 @@ definitions! {
         "Requests of clients for which a write (`idempotent = false`) was executed more than once \
         / requests; null without writes, and in live runs.";
     RestoreMean = "restore_mean", Seconds, MINIMISE, NothingBad, Unscaled,
+        observes time_cut_by(ObjectiveKind::RestoreCensored),
         "Mean time to restore service, over all faults: from the start of a fault until the \
         requests of clients no longer fail, get a fallback response or stall because of it. It is \
         0 for a fault that no client noticed. If service is never restored (censored), it runs to \
         the end of the run.";
     RestoreP95 = "restore_p95", Seconds, MINIMISE, NothingBad, Unscaled,
+        observes time_cut_by(ObjectiveKind::RestoreCensored),
         "95th percentile of the time to restore service, counted in the same way.";
     RestoreCensored = "restore_censored", Ratio, MINIMISE, NothingBad, Unscaled,
         "Faults after which service was not restored before the run ended / faults. Above 0, the \
@@ -381,11 +462,13 @@ definitions! {
         of a closed load would have sent. Keeping clients waiting lowers it, so optimize \
         client_loss.";
     DetectionMean = "detection_mean", Seconds, MINIMISE, NoOccasion, Unscaled,
+        observes time_needing(1.0, ObjectiveKind::Detected),
         "Mean time to detect (MTTD). A fault that was never detected (censored) counts with the \
         time from its first effect to the end of the run.";
     LatencyAllP50 = "latency_all_p50", Seconds, MINIMISE, Never, Latency,
         "Median latency over all requests, counted as in latency_all_p99.";
     SuspicionMean = "suspicion_mean", Seconds, MINIMISE, NoOccasion, Unscaled,
+        observes time_cut_by(ObjectiveKind::SuspicionCensored),
         "Mean time to suspect (T_D of Chen et al. 2002): from the crash of a host until the first \
         failure detector suspects it. A host that was never suspected counts for as long as it \
         was down. Null if no host crashed.";
@@ -401,8 +484,15 @@ definitions! {
         "Crashes of hosts that no failure detector suspected / crashes. Above 0, suspicion_mean is \
         a lower bound.";
     MonitoredTime = "monitored_time", Seconds, MAXIMISE, NoOccasion, Unscaled,
+        loophole "monitoring more pairs of hosts" => StackMessages,
         "Time in which a host and its monitor both work, over all such pairs. Several runs pool \
         their mistake_recurrence by it.";
+    RunLength = "run_length", Seconds, MINIMISE, NoOccasion, Unscaled,
+        "Length of the run, warm-up included. A latency counts as this if no request succeeded.";
+    PushesRefused = "pushes_refused", Count, MINIMISE, NoOccasion, Unscaled,
+        "Pushes that were refused before any node had them, whole run; null without a push.";
+    PushesRolledBack = "pushes_rolled_back", Count, MINIMISE, NoOccasion, Unscaled,
+        "Pushes whose rollback has begun, whole run; null without a push.";
 }
 
 /// Reads all objectives off a run.

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use hdrhistogram::Histogram;
+use hms_machine::change::{ChangeId, ChangeStep};
 use hms_machine::statistics::{quantile, ratio};
 use hms_machine::{Component, Duration, Instant, NodeId, Record, ServiceId};
 use hms_scenario::model::Scenario;
@@ -121,6 +122,9 @@ impl<'a> Reader<'a> {
             Kind::LatencyAllMean => mean_latency(&self.all.latencies),
             Kind::SuspicionCensored => detectors.suspicion_censored,
             Kind::MonitoredTime => Some(detectors.monitored_time).filter(|time| *time > 0.0),
+            Kind::RunLength => Some(self.scenario.run.duration.as_secs_f64()),
+            Kind::PushesRefused => self.pushes_with(ChangeStep::Refused),
+            Kind::PushesRolledBack => self.pushes_with(ChangeStep::RollingBack),
             Kind::SlosKept => slos::kept(&self.scenario.slos, self.slos),
             Kind::SloExcess => slos::excess(&self.scenario.slos, self.slos),
             Kind::Incidents => Some(self.incidents.len() as f64),
@@ -131,7 +135,7 @@ impl<'a> Reader<'a> {
             Kind::RecoveryP50 => self.times(Incident::recovery_or_worst, 0.5),
             Kind::RecoveryP95 => self.times(Incident::recovery_or_worst, 0.95),
             Kind::FalsePositives => ratio(
-                self.wrong_suspicions() + self.findings.alarms.wrong_but_suspicions() as f64,
+                (detectors.mistakes + self.findings.alarms.wrong_but_suspicions()) as f64,
                 self.node_hours(),
             ),
             Kind::FalsePositiveShare => detectors.per_detection,
@@ -329,10 +333,12 @@ impl<'a> Reader<'a> {
         measured.filter(|row| wanted(&row.kind)).count() as f64
     }
 
-    fn wrong_suspicions(&self) -> f64 {
-        self.count_measured(|kind| {
-            matches!(kind, TraceKind::Stack { record: Record::Suspected(_), justified: false, .. })
-        })
+    /// How many of the scenario's pushes have taken a step.
+    fn pushes_with(&self, step: ChangeStep) -> Option<f64> {
+        let history = &self.findings.changes.as_ref()?.history;
+        let pushes = || history.iter().filter(|change| change.id < ChangeId::OPTIMIZER);
+        pushes().next()?;
+        Some(pushes().filter(|push| push.step(step).is_some()).count() as f64)
     }
 
     fn restarts(&self) -> f64 {

@@ -274,3 +274,34 @@ fn backoff_under(stated: Backoff, settings: &Settings) -> Backoff {
 pub(super) fn duration(settings: &Settings, name: &str) -> Option<Duration> {
     if let Some(Value::Duration(duration)) = settings.get(name) { Some(*duration) } else { None }
 }
+
+/// A timeout that a scenario states, and that an override for all callees replaces.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ReplacedTimeout {
+    /// The caller and the callee.
+    pub call: [String; 2],
+    /// What the scenario states.
+    pub stated: Duration,
+    /// What applies.
+    pub effective: Duration,
+}
+
+/// The timeouts of a scenario that a stack replaces without naming their callee. An override that
+/// names it is meant to, and the default timeout is nobody's choice.
+pub fn replaced_timeouts(stated: &Scenario, stack: &Configuration) -> Vec<ReplacedTimeout> {
+    let replaced = |call: StatedCall<'_>| {
+        let effective = duration(&call.settings(stack), TIMEOUT.name)?;
+        let tables = stack.overrides.tables_of_call(call.names);
+        let winner = tables.into_iter().rfind(|table| table.settings.contains_key(TIMEOUT.name))?;
+        let is_blanket = matches!(winner.scope, Scope::Calls { to: None, .. });
+
+        let stated = call.policy.timeout;
+        let call = [call.names.from, call.names.to].map(str::to_owned);
+        (is_blanket && ![effective, CallPolicy::DEFAULT_TIMEOUT].contains(&stated))
+            .then_some(ReplacedTimeout { call, stated, effective })
+    };
+
+    let mut found: Vec<_> = all(stated).into_iter().filter_map(replaced).collect();
+    found.dedup();
+    found
+}

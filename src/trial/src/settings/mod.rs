@@ -32,6 +32,7 @@ use hms_stack::{Configuration, Tunable, Value, document};
 use crate::literal::literal;
 
 pub use blockages::{Blockage, BlockageKind, blockages};
+pub use calls::{ReplacedTimeout, replaced_timeouts};
 pub use check::check;
 pub(crate) use check::{Mistake, mistakes, out_of_scope};
 pub use hms_stack::overrides::{Override, Overrides, Scope};

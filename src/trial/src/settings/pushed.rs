@@ -1,8 +1,8 @@
-//! Overrides that are pushed while a cluster runs.
+//! Settings that are pushed while a cluster runs, as far as they concern calls and services.
 
 use std::sync::Arc;
 
-use hms_machine::change::Document;
+use hms_machine::change::{Document, RELEASE};
 use hms_scenario::Problem;
 use hms_scenario::model::{Scenario, Service};
 use hms_stack::Resolver;
@@ -70,12 +70,12 @@ impl Names {
         ))
     }
 
-    /// Sidecars, and whether a server knows deadlines, are part of the deployment.
+    /// Sidecars and shared proxies are part of the deployment.
     fn changed_servers(&self, stack: &Configuration) -> Option<String> {
         let is_changed = |service: &&Service| {
             let (old, new) =
                 (service.server.deployment, systems::deployment(&self.0, stack, service));
-            (old.sidecar, old.abandoned) != (new.sidecar, new.abandoned)
+            (old.sidecar, old.shares_proxy) != (new.sidecar, new.shares_proxy)
         };
         let service = &self.0.services.iter().find(is_changed)?.name;
         Some(format!("this changes how `{service}` is deployed: set it in the stack file"))
@@ -93,6 +93,9 @@ impl Resolver for Names {
         pushed: &Document,
         new: &Document,
     ) -> Option<String> {
+        if document::overrides(pushed).next().is_none() {
+            return self.changed_servers(stack);
+        }
         if let Some(mistake) = super::mistakes(&self.0, stack).into_iter().next() {
             let Problem { message, expected, help, .. } = mistake.problem;
             let expected = expected.map(|expected| format!("expected {expected}"));
@@ -120,13 +123,13 @@ fn without_faults(scenario: &Scenario) -> Scenario {
     Scenario { faults: Vec::new(), swarm: None, episodes: None, ..scenario.clone() }
 }
 
-/// The calls and replicas of a scenario under a pushed document; `None` if that has no override.
+/// The calls and services of a scenario under a pushed document; `None` if that has no setting.
 pub fn pushed_scenario(
     scenario: &Scenario,
     installed: &Configuration,
     document: &Document,
 ) -> Option<Arc<Scenario>> {
-    document::overrides(document).next()?;
+    document.keys().find(|name| *name != RELEASE)?;
     let stack = document::apply(installed, document);
     Some(super::effective_scenario(&Arc::new(without_faults(scenario)), &stack))
 }

@@ -224,7 +224,7 @@ fn a_step_whose_harm_needs_the_next_faults_is_undone_and_not_made_again() {
     stepping::run(&mut simulation, &trial.limits()).unwrap();
     let outcome = trial.read(simulation);
 
-    let reasons: Vec<&str> = history(&outcome).iter().map(Change::reason).collect();
+    let reasons: Vec<String> = history(&outcome).iter().map(Change::reason).collect();
     let undone = reasons.iter().position(|reason| reason.ends_with("so it is undone"));
     let next = undone.and_then(|undone| reasons.get(undone + 1));
     assert!(next.is_some_and(|next| next.ends_with("which has proved worse")), "{reasons:#?}");

@@ -73,7 +73,8 @@ pub(super) fn chart(objective: &Objective, generations: &Columns, verdict: &Rows
             OPTIMIZED => ("optimized", CurveRole::Result),
             _ => ("second answer", CurveRole::Reference),
         };
-        let name = format!("held-out, {who}: {}", objective.text(value));
+        let is_bound = row.numbers("censored").pop() == Some(1.0);
+        let name = format!("held-out, {who}: {}", objective.marked(value, is_bound));
         let point = [HELD_OUT_AT * last, objective.axis().0 * value];
         curves.push(ChartCurve {
             interval: row.intervals("", objective),

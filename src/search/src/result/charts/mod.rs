@@ -132,20 +132,39 @@ fn dots(name: &str, role: CurveRole, points: Vec<[f64; 2]>) -> ChartCurve {
 }
 
 fn front(objectives: &[Objective], verdict: &Rows<'_>) -> Option<Chart> {
-    let [up, across, ..] = objectives else { return None };
+    let [mut up, mut across] = objectives.first_chunk()?.each_ref();
+    // A detector's usual picture has the time between mistakes upwards, where it spans decades.
+    if across.is_rate() {
+        std::mem::swap(&mut up, &mut across);
+    }
+
     let rows = verdict.with("sample", VALIDATION);
-    let ups = rows.with("figure", up.column());
+    let [acrosses, ups] = [across, up].map(|objective| rows.with("figure", objective.column()));
     let stacks = ups.texts("stack");
-    let acrosses = rows.with("figure", across.column()).values(across);
+    let all: Vec<[f64; 2]> =
+        acrosses.values(across).into_iter().zip(ups.values(up)).map(Into::into).collect();
     let points = |is_wanted: fn(&str) -> bool| {
-        let all = stacks.iter().zip(acrosses.iter().zip(ups.values(up)));
-        all.filter(|(stack, _)| is_wanted(stack)).map(|(_, (across, up))| [*across, up]).collect()
+        stacks.iter().zip(&all).filter(|(stack, _)| is_wanted(stack)).map(|(_, at)| *at).collect()
+    };
+
+    let marks = acrosses.numbers("censored").into_iter().zip(ups.numbers("censored"));
+    let remark = |(at, (across, upwards)): (&[f64; 2], (f64, f64))| {
+        let text = match (across > 0.0, upwards > 0.0) {
+            (false, false) => return None,
+            (false, true) if up.is_rate() => "no mistake",
+            (false, true) => "y: at least",
+            (true, false) => "x: at least",
+            (true, true) => "at least",
+        };
+        Some((*at, text.to_owned()))
     };
     Some(Chart {
         title: "Pareto front".to_owned(),
         subtitle: format!("Each point on the same {} validation seeds", rows.seeds()?),
         across: axis_name(across),
         up: axis_name(up),
+        is_logarithmic_up: up.is_rate(),
+        remarks: all.iter().zip(marks).filter_map(remark).collect(),
         curves: vec![
             dots("front", CurveRole::Data, points(|stack| stack != BASELINE && stack != OPTIMIZED)),
             dots(YOURS, CurveRole::Baseline, points(|stack| stack == BASELINE)),

@@ -3,7 +3,6 @@
 use hms_machine::format::four_digits_or_exponent;
 use hms_results::markdown::{code, plain};
 use hms_study::outcomes::ranked;
-use hms_trial::DEFINITIONS;
 
 use super::{Report, UNCORRECTED, confirmed, gain, share};
 use crate::goals::Target;
@@ -49,7 +48,7 @@ impl Report<'_> {
         self.paragraph("## Confidence and limits of the result");
         for (at, target) in campaign.goals.targets.iter().enumerate() {
             let loss = |side: &Contender, case: usize| {
-                campaign.goals.losses(&side.measurements[case]).ok()?[at]
+                Some(campaign.goals.losses(&side.measurements[case]).ok()?[at]?.value)
             };
             let losses = verdict.seeds.iter().enumerate().filter_map(|(case, seed)| {
                 Some((seed.0, loss(verdict.baseline(), case)?, loss(&verdict.contenders[0], case)?))
@@ -120,8 +119,7 @@ fn formula(target: &Target) -> String {
     if target.definition().is_some() {
         return format!("`{}`", target.name);
     }
-    let parts =
-        target.parts.iter().map(|(at, weight)| format!("{weight} × {}", DEFINITIONS[*at].name));
+    let parts = target.parts.iter().map(|(figure, weight)| format!("{weight} × {}", figure.name));
     format!("`{}` = {}", target.name, Vec::from_iter(parts).join(" + "))
 }
 

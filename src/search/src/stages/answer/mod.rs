@@ -71,6 +71,8 @@ pub struct SearchResult {
     pub front: Vec<Point>,
     /// The baseline's objectives on the seeds of the front; empty if it fails there.
     pub front_baseline: Vec<f64>,
+    /// The positions of the lower bounds among them.
+    pub front_baseline_bounds: Vec<usize>,
     /// The changes of the chosen point that the user has left out.
     pub left_out: Vec<StoredChange>,
     /// The changes that were chosen, and then dropped or softened.
@@ -212,8 +214,10 @@ impl SearchResult {
                 optimized.censored()
             ));
         }
-        if shows_time && let Some(sentence) = self.confirmation.noticed.sentence() {
-            notes.push(sentence + " Progress, charts and the Pareto front count them as 0.");
+        let sides = self.confirmation.in_scenario();
+        let times = [&sides.baseline, &sides.optimized].map(|side| side.healing?.time_to_restore);
+        if let [Some(before), Some(after)] = times {
+            notes.extend(self.confirmation.noticed.sentence([before, after]));
         }
         let Figures { wasted_work, error_rate, .. } = self.confirmation.in_scenario().baseline;
         if !self.changes.is_empty() && wasted_work > error_rate + WASTE_SURPRISING {
@@ -298,16 +302,20 @@ impl SearchResult {
         if objectives().len() == 1 || self.front.is_empty() || self.front_baseline.is_empty() {
             return Vec::new();
         }
-        let row = |name: String, values: &[f64], changes: usize| {
-            let values = objectives().zip(values).map(|(objective, value)| objective.text(*value));
+        let row = |name: String, values: &[f64], bounds: &[usize], changes: usize| {
+            let values = (objectives().zip(values).enumerate())
+                .map(|(at, (objective, value))| objective.marked(*value, bounds.contains(&at)));
             [name].into_iter().chain(values).chain([changes.to_string()]).collect()
         };
         let names = objectives().map(Objective::phrase).collect();
         let header = [vec!["point".to_owned()], names, vec!["changes".to_owned()]].concat();
-        let mut rows = vec![header, row("your settings".to_owned(), &self.front_baseline, 0)];
-        for Point { point, values, chosen, changes, .. } in &self.front {
+        let mut rows = vec![
+            header,
+            row("your settings".to_owned(), &self.front_baseline, &self.front_baseline_bounds, 0),
+        ];
+        for Point { point, values, bounds, chosen, changes, .. } in &self.front {
             let name = format!("{point}{}", if *chosen { " (chosen)" } else { "" });
-            rows.push(row(name, values, changes.len()));
+            rows.push(row(name, values, bounds, changes.len()));
         }
         rows
     }

@@ -37,10 +37,9 @@ impl Confirmation {
         warnings.extend(self.family.as_ref().and_then(|family| family.harm_text(self.seeds.len())));
         let is_cost =
             |outcome: &&Outcome| outcome.finding == Finding::Worse && self.finding.is_confirmed();
-        for Outcome { objective, baseline, optimized, .. } in self.outcomes.iter().filter(is_cost) {
-            let before = objective.text(*baseline);
-            let after = objective.text(*optimized);
-            let name = objective.phrase();
+        for outcome in self.outcomes.iter().filter(is_cost) {
+            let [before, after] = outcome.texts();
+            let name = outcome.objective.phrase();
             warnings.push(format!("The changes are a trade-off: {name} {before} → {after}."));
         }
         warnings
@@ -84,7 +83,6 @@ impl Confirmation {
     /// The headline of one objective.
     fn headline_of(&self, outcome: &Outcome) -> String {
         let objective = &outcome.objective;
-        let texts = [outcome.baseline, outcome.optimized].map(|value| objective.text(value));
         let mut fall = outcome.improvement;
         // A number that is maximized, such as the goodput, rises when it improves.
         if objective.value(1.0) < 0.0 {
@@ -94,7 +92,10 @@ impl Confirmation {
                 high: -gain.low,
             });
         }
-        let text = self.headline(objective.label(), texts, fall);
+        let text = self.headline(objective.label(), outcome.texts(), fall);
+        if objective.is_rate() {
+            return text.replacen(" (", " (mistakes ", 1);
+        }
         // The change of a share that is maximized is that of its distance from 100 %.
         if objective.value(0.0) > 0.0 { text.replacen(" (", " (loss ", 1) } else { text }
     }

@@ -116,7 +116,8 @@ impl Run<'_> {
 
         let (changes, own, broken) = best?;
         let figure = |(at, objective): (usize, &Objective)| {
-            let [before, after] = [&baseline, &own].map(|side| objective.value(side.loss(at)));
+            let [before, after] =
+                [&baseline, &own].map(|side| objective.reported(side.losses[at]).0);
             format!("{} {} → {}", objective.phrase(), objective.text(before), objective.text(after))
         };
         Some(HeldBack {

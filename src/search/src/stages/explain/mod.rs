@@ -112,7 +112,8 @@ impl Run<'_> {
             held_back,
             failures,
             front,
-            front_baseline: self.values(BASELINE).unwrap_or_default(),
+            front_baseline: self.values(BASELINE).unwrap_or_default().0,
+            front_baseline_bounds: self.values(BASELINE).unwrap_or_default().1,
             recovery: self.trials.at(plan.sizes.verdict, |trials| Recovery {
                 baseline: trials.faults(BASELINE, &held_out),
                 optimized: trials.faults(winner, &held_out),
@@ -222,11 +223,17 @@ impl Run<'_> {
         dropped
     }
 
-    /// A candidate's objectives on the validation seeds; `None` if a trial has failed.
-    fn values(&self, changes: &Changes) -> Option<Vec<f64>> {
+    /// A candidate's objectives on the validation seeds, and the positions of the lower bounds among
+    /// them; `None` if a trial has failed.
+    fn values(&self, changes: &Changes) -> Option<(Vec<f64>, Vec<usize>)> {
         let figures =
             self.trials.mean(changes, (Condition::Scenario, &self.plan.seeds.validation)).ok()?;
-        Some(self.trials.criteria().values(&figures))
+        let reported = |at: usize| self.trials.criteria().reported(&figures, at);
+        let all = 0..figures.losses.len();
+        Some((
+            all.clone().map(|at| reported(at).0).collect(),
+            all.filter(|at| reported(*at).1).collect(),
+        ))
     }
 
     /// The points that a user can pick, in the order of the first objective: the front, and up to
@@ -244,7 +251,8 @@ impl Run<'_> {
 
         let mut points = Vec::new();
         for changes in candidates {
-            let Some(values) = self.values(changes).filter(|_| !changes.is_empty()) else {
+            let Some((values, bounds)) = self.values(changes).filter(|_| !changes.is_empty())
+            else {
                 continue;
             };
             let setback = bolder
@@ -254,6 +262,7 @@ impl Run<'_> {
             points.push(Point {
                 point: 0,
                 values,
+                bounds,
                 chosen,
                 changes: stored_changes(self.plan, changes),
                 setback,

@@ -279,6 +279,7 @@ impl Callee {
             if let Permit::Granted(ticket) = decision.permit {
                 return Some((replica, Some((key, ticket))));
             }
+            self.show_cancelled((replica, now), view, cx);
             if breaker.scope == BreakerScope::Service {
                 break;
             }
@@ -287,10 +288,17 @@ impl Callee {
                 .block(replica);
         }
         let all = self.pool.candidates(constraints, self.zone, |_| false, view.for_pool(), now);
-        let replica = balancing.pick(&all.list, turn, &mut cx.draw_at(ROUTE, ordinal))?;
+        let replica = match view.configuration.script_for(Decision::Route) {
+            Some(script) => self.pool.ask_script(script, balancing, &all.list, turn, cx),
+            None => balancing.pick(&all.list, turn, &mut cx.draw_at(ROUTE, ordinal)),
+        }?;
         let may_probe = self.pool.in_progress(replica) == 0 || is_essential(self.service, view, cx);
         let draw = &mut cx.draw_at(RESORT, ordinal);
-        self.resort.admit(breaker, may_probe, now, draw).then_some((replica, None))
+        let is_sent = self.resort.admit(breaker, may_probe, now, draw);
+        if !is_sent {
+            self.show_cancelled((replica, now), view, cx);
+        }
+        is_sent.then_some((replica, None))
     }
 
     /// Returns the budget's permission for a retry that does not take place.

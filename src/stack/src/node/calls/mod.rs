@@ -59,6 +59,8 @@ pub(crate) struct Calls {
     check_at: Option<Instant>,
     /// Calls that were given up because the agents that worked on them crashed.
     quarantine: Quarantine,
+    /// The attempts that were given up without an outcome, until a script has been told.
+    cancelled: Vec<(ServiceId, Dispatched)>,
 }
 
 /// A call in progress.
@@ -105,6 +107,7 @@ impl Calls {
             hedges: SortedSet::new(),
             check_at: None,
             quarantine: Quarantine::default(),
+            cancelled: Vec::new(),
         }
     }
 
@@ -121,6 +124,9 @@ impl Calls {
     /// Routes an attempt of a call.
     pub(crate) fn begin(&mut self, call: Call, view: ClusterView<'_>, cx: &mut Cx<'_>) {
         cx.charge(Component::Breaker);
+        if !self.cancelled.is_empty() {
+            self.show_cancelled(view, cx);
+        }
         if self.callees.get_mut(call.service).is_none() {
             self.callees.add(Callee::new(call.service, self.zone, self.booted, view, cx));
             self.schedule_checks();
@@ -269,6 +275,9 @@ impl Calls {
             }
         }
         self.check_outcome(end, attempt.to.position, retries_status, cx);
+        if !self.cancelled.is_empty() {
+            self.show_cancelled(view, cx);
+        }
         self.serve_queue(end.service, view, cx);
     }
 
@@ -289,6 +298,7 @@ impl Calls {
         }
         for attempt in &open.in_flight {
             callee.withdraw(*attempt, &mut self.breakers);
+            self.cancelled.push((open.service, *attempt));
         }
     }
 

@@ -1,11 +1,12 @@
 //! Lets a script permit attempts, see their responses, and decide about retries.
 //!
 //! These functions share their state with `route`: there is one for each service that is called.
+//! `observe` sees each attempt that `route` has placed exactly once.
 
-use hms_machine::{Call, CallEnd, Instant, Purpose, Reason};
+use hms_machine::{AgentId, Call, CallEnd, Instant, Purpose, Reason};
 use hms_script::{Asker, Attempt, Decision, Response, Script};
 
-use super::{Calls, Cx};
+use super::{Callee, Calls, Cx};
 use crate::node::cluster_view::ClusterView;
 
 const PERMIT: Purpose = Purpose::named("script/permit");
@@ -57,6 +58,14 @@ impl Calls {
         seen.unwrap_or_else(|mistake| cx.abort(&mistake));
     }
 
+    /// Shows a script the attempts that it has routed, and that were given up.
+    #[cold]
+    pub(super) fn show_cancelled(&mut self, view: ClusterView<'_>, cx: &mut Cx<'_>) {
+        for (service, attempt) in self.cancelled.drain(..) {
+            self.callees[service].show_cancelled((attempt.to.replica, attempt.sent), view, cx);
+        }
+    }
+
     /// As [`Calls::on_attempt_failed`], with the script in place of the rules and the budget.
     #[inline(never)]
     pub(super) fn retry_by(
@@ -75,6 +84,23 @@ impl Calls {
             }
         }
         self.fall_back_or_give_up(end.call, view, cx);
+    }
+}
+
+impl Callee {
+    /// Tells a script that an attempt which it has routed to a replica has no outcome.
+    #[cold]
+    pub(super) fn show_cancelled(
+        &mut self,
+        attempt: (AgentId, Instant),
+        view: ClusterView<'_>,
+        cx: &mut Cx<'_>,
+    ) {
+        let router = view.configuration.script_for(Decision::Route);
+        let Some(script) = router.filter(|script| script.takes(Decision::Observe)) else { return };
+        let state = &mut self.pool.script_state;
+        let seen = script.observe_cancelled(attempt, cx.now, state, Asker::of(cx, OBSERVE));
+        seen.unwrap_or_else(|mistake| cx.abort(&mistake));
     }
 }
 

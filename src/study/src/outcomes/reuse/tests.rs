@@ -156,7 +156,7 @@ fn with_drawn(stack: &Configuration, setting: &Setting, draw: &mut Draw) -> Conf
 /// The bits of a simulated reading, which no comparison of numbers could tell for NaN.
 fn simulated(inputs: &Inputs, size: Size) -> String {
     let values = Reading::measure(inputs, size, &|_| true).unwrap().measured;
-    format!("{:?}", values.map(|values| Reading::new(values, inputs.scenario())))
+    format!("{:?}", values.map(|values| Reading::new(values, inputs)))
 }
 
 /// Draws so many children for each setting with a rule, and more until one was reused. A child
