@@ -64,6 +64,25 @@ pub fn parse(
     resolve::resolve(scenario, files, report)
 }
 
+/// Reads a text of `[[fault]]` tables for a scenario that has been read. They cannot name the places
+/// of hosts, or traces.
+///
+/// # Errors
+/// Everything that is wrong, in the order of the text.
+pub fn parse_faults(
+    text: &str,
+    scenario: &model::Scenario,
+) -> Result<Vec<model::Fault>, Vec<Problem>> {
+    #[derive(serde::Deserialize)]
+    struct Faults {
+        fault: Vec<file::Fault>,
+    }
+
+    let root = syntax_tree(text)?;
+    let Faults { fault } = toml::from_str(text).map_err(|error| vec![syntax(&error, text)])?;
+    resolve::further_faults(fault, scenario, place::Report::new(text, &root))
+}
+
 /// Checks that `text` is TOML of the shape that `schema`, made by [`schema_of`], describes: keys,
 /// types, words and ranges. What a table with keys of the writer's choice holds is not looked at.
 ///

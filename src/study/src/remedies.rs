@@ -1,13 +1,12 @@
 //! What people usually change when a service fails its users. The risk map tries these remedies for
 //! its findings, and a search starts from them.
 
-use std::collections::BTreeSet;
-
 use hms_inputs::Inputs;
-use hms_machine::{Duration, ServiceId};
-use hms_scenario::model::{Fixed, Scenario};
+use hms_machine::Duration;
+use hms_scenario::model::Fixed;
 use hms_settings::{Key, System};
 use hms_stack::Value::{self, Integer, Real, Switch};
+pub use hms_trial::genes::served;
 use hms_trial::settings::{Scope, adds_blockage, effective, with_setting};
 
 /// Values that belong together, for the replicas of a service or for the calls to it.
@@ -98,20 +97,6 @@ fn lacks_readiness_probe(model: &Inputs, service: &str) -> bool {
     let scope = Scope::Service(service.to_owned());
     let probe = effective(model.stated_scenario(), model.stack(), &scope, Key::Readiness.name());
     model.stack().probes.enabled && probe == Some(Switch(false))
-}
-
-/// The services on which some request depends. No figure of users tests a change of any other.
-pub fn served(scenario: &Scenario) -> BTreeSet<ServiceId> {
-    let mut served = BTreeSet::new();
-    let mut pending: Vec<ServiceId> = scenario.loads.iter().map(|load| load.service).collect();
-    while let Some(id) = pending.pop() {
-        if served.insert(id) {
-            let service = &scenario.services[id.index()];
-            pending.extend(service.calls().map(|call| call.service));
-            pending.extend(service.needs.iter().chain(&service.readiness_needs));
-        }
-    }
-    served
 }
 
 /// Names the services that get requests and have no readiness probe. That needs no simulation.

@@ -24,13 +24,16 @@ mod diagnosis;
 mod entries;
 #[cfg(test)]
 mod fixture;
+pub mod genes;
 mod graph;
 mod incidents;
+pub mod judgement;
 mod literal;
 mod objectives;
 mod overdue;
 pub mod planner;
 mod prepared;
+mod ranking;
 mod reasons;
 mod recovery;
 pub mod scaled;
@@ -39,8 +42,10 @@ mod settling;
 mod slos;
 mod stack_file;
 pub mod stepping;
+pub mod stress;
 mod timeline;
 mod undetected;
+pub mod units;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -76,6 +81,7 @@ pub use objectives::{
 };
 pub use overdue::omitted_requests;
 pub use prepared::Prepared;
+pub use ranking::ranked;
 pub use reasons::{ReasonRow, Subject};
 pub use recovery::Recovery;
 pub use settling::is_stationary;

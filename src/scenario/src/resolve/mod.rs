@@ -57,6 +57,31 @@ struct Resolver<'a> {
     loads: Vec<String>,
 }
 
+/// Turns rules of faults into the model, for a scenario that is resolved already.
+pub(crate) fn further_faults(
+    faults: Vec<file::Fault>,
+    scenario: &model::Scenario,
+    report: Report<'_>,
+) -> Result<Vec<model::Fault>, Vec<Problem>> {
+    let mut map = Map::default();
+    map.nodes = scenario.cluster.hosts.len();
+    let mut resolver = Resolver {
+        report,
+        files: &|_| Err("these faults come without files".to_owned()),
+        read: Vec::new(),
+        duration: scenario.run.duration,
+        events_max: scenario.run.events_max,
+        warmup: scenario.run.warmup,
+        map,
+        services: scenario.services.iter().map(|service| service.name.clone()).collect(),
+        operations: scenario.services.iter().map(operation::Stated::of_model).collect(),
+        loads: scenario.loads.iter().map(|load| load.name.clone()).collect(),
+    };
+
+    let faults = resolver.faults(faults, &scenario.services, &Place::default().key("fault"));
+    if resolver.report.is_empty() { Ok(faults) } else { Err(resolver.report.finish()) }
+}
+
 /// Turns a parsed scenario file into the model, or returns every problem that it has.
 pub(crate) fn resolve(
     scenario: file::Scenario,

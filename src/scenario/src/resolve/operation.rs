@@ -39,6 +39,15 @@ impl Stated {
             idempotent: operations().map(file::Operation::is_idempotent).collect(),
         }
     }
+
+    pub(super) fn of_model(service: &model::Service) -> Self {
+        let operations = || service.operations.iter();
+        Stated {
+            names: operations().map(|operation| operation.name.clone()).collect(),
+            states_idempotence: operations().map(|_| true).collect(),
+            idempotent: operations().map(|operation| operation.idempotent).collect(),
+        }
+    }
 }
 
 impl Resolver<'_> {

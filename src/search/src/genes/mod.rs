@@ -11,19 +11,9 @@
 //! heartbeat of 123.456789 ms has no use, and configurations that are practically equal are
 //! measured only once.
 
-pub(crate) mod attempts;
 mod conflicts;
-pub(crate) mod dial;
-pub(crate) mod difference;
-mod gene;
-mod groups;
-mod overlaps;
 pub(crate) mod rules;
-mod scopes;
-pub(crate) mod space;
-pub(crate) mod traced;
 pub(crate) mod wanted;
-mod workloads;
 
 pub(crate) use conflicts::repair;
 use hms_evolve::genome::Record;
@@ -36,6 +26,7 @@ use hms_machine::Duration;
 use hms_machine::sort::SharedSort;
 use hms_settings::Key;
 use hms_stack::{Configuration, Scale, Tunable, Value};
+pub(crate) use hms_trial::genes::{attempts, dial, difference, space, traced};
 
 /// End of the logarithmic part of a range that includes zero: below this share of the greatest
 /// value, a gene means zero.

@@ -57,8 +57,9 @@ impl Wanted<'_> {
             }
         };
         let settings: Vec<&Setting> = self.names.iter().filter_map(scoped).collect();
+        let inputs = last[0].inputs.with_stack(base.clone());
         let mut space =
-            Space::new(&last[0].inputs.with_stack(base.clone()), &settings, self.allows_duplicates);
+            Space::new(inputs.stated_scenario(), inputs.stack(), &settings, self.allows_duplicates);
         space.others = all.map(|scenario| scenario.inputs.stated_scenario().clone()).collect();
         let fits = |at: &usize| {
             (0..space.genes[*at].values.len())

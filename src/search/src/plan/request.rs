@@ -139,7 +139,12 @@ impl Request {
                 settings.extend(hms_settings::setting(name));
             }
         }
-        let mut space = Space::new(inputs, &settings, self.allow_duplicate_writes);
+        let mut space = Space::new(
+            inputs.stated_scenario(),
+            inputs.stack(),
+            &settings,
+            self.allow_duplicate_writes,
+        );
 
         let all_components = components(&space);
         let is_unknown =

@@ -13,10 +13,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::stress::faults::Faults;
 
-/// The share of the threshold for harm from which a rise in errors is *near harm*. The stress test
-/// tries only some faults on some seeds, and others often add the rest.
-const NEAR_HARM: f64 = 0.7;
-
 /// What a winner may make worse.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -56,10 +52,10 @@ impl Tolerance {
         use Evidence::{OneFault, Review, SeveralFaults};
 
         let of_harm = rise.size(Severity::Harm);
-        match (self, evidence, rise.figure) {
+        match (self, evidence) {
             (Tolerance::Picked, ..) => of_harm,
-            (Tolerance::Nothing, Review | OneFault, _) => of_harm.max(rise.size(Severity::Worse)),
-            (_, OneFault | SeveralFaults, Figure::Errors) => of_harm / NEAR_HARM,
+            (Tolerance::Nothing, Review | OneFault) => of_harm.max(rise.size(Severity::Worse)),
+            (_, OneFault | SeveralFaults) => rise.size_under_stress(),
             _ => of_harm,
         }
     }

@@ -12,7 +12,7 @@ use hms_machine::ServiceId;
 use hms_machine::sort::SharedSort;
 use hms_scenario::model::EpisodeKind;
 use hms_study::outcomes::{
-    Figure, Judged, SERVICES_SAMPLED, Setback, Stopped, is_reviewed, ranked,
+    Figure, Judged, SERVICES_SAMPLED, Setback, Stopped, difference, is_reviewed, ranked,
 };
 use hms_study::units::percent;
 use serde::{Deserialize, Serialize};
@@ -93,7 +93,7 @@ impl StressFinding {
         was_added: bool,
     ) -> StressFinding {
         let errors = judged.paired.worst(Figure::Errors);
-        let p_of_rise = judged.paired.p(&errors);
+        let p_of_rise = difference::p_of_rise(&judged.paired, &errors);
         let setback = judged.setbacks().min_by_key(|setback| !setback.is_significant);
         StressFinding {
             faults,

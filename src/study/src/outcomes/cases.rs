@@ -5,11 +5,12 @@ use std::sync::Arc;
 use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_stack::Configuration;
+use hms_trial::judgement::{Figure, Occasion, Paired, Rise, Severity};
 use serde::{Deserialize, Serialize};
 
 use super::difference::LEVEL;
-use super::grid::ranked;
-use super::judgement::{Figure, Occasion, Paired, Rise, Severity};
+use super::difference::p_of_rise;
+use super::ranked;
 use super::reach::stack_within;
 use super::size::Size;
 use super::table::{Stopped, Table};
@@ -158,7 +159,8 @@ impl Cases {
             let mut judged = so_far.compare(table, stack)?;
             for rise in Figure::ALL.map(|figure| judged.paired.worst(figure)) {
                 if rise.severity().is_some() {
-                    let is_significant = rise.needs_no_test() || judged.paired.p(&rise) <= level;
+                    let is_significant =
+                        rise.needs_no_test() || p_of_rise(&judged.paired, &rise) <= level;
                     judged.rises.push((rise, is_significant));
                 }
             }

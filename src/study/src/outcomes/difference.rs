@@ -13,6 +13,7 @@ use hms_evolve::proof::holm;
 use hms_evolve::proof::inversion::{SignFlips, Swaps};
 use hms_evolve::proof::paired::sign_flip;
 use hms_machine::Seed;
+use hms_trial::judgement::{Paired, Rise};
 
 /// Significance level, after correction.
 pub const LEVEL: f64 = 0.05;
@@ -134,6 +135,11 @@ pub fn answer(questions: &[Question]) -> Vec<Difference> {
 pub fn p_above(differences: &[f64]) -> f64 {
     let half = sign_flip(differences, FLIPS, &mut draws()) / 2.0;
     if differences.iter().sum::<f64>() > 0.0 { half } else { 1.0 - half }
+}
+
+/// The probability of such a rise between these pairs if there were none, one-sided.
+pub fn p_of_rise(paired: &Paired, rise: &Rise) -> f64 {
+    p_above(&paired.rises(rise.figure, rise.entry))
 }
 
 /// How many pairs to run: the first of `counts` at which samples drawn from `gains` are significant

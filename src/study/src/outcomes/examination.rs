@@ -8,10 +8,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_trial::judgement::{Figure, Rise, Severity, is_new_collapse};
+
 use super::cases::Judged;
+use super::difference::p_of_rise;
 use super::difference::{LEVEL, p_above};
-use super::grid::{Fault, Grid, GridError, Side, ranked};
-use super::judgement::{Figure, Rise, Severity, is_new_collapse};
+use super::grid::{Fault, Grid, GridError, Side};
+use super::ranked;
 use super::reach::Touch;
 use super::sites::{self, Choice, SERVICE_STALL};
 use super::size::Size;
@@ -220,7 +223,7 @@ impl<'g, 'a> Examination<'g, 'a> {
                     continue;
                 }
 
-                let p = self.grid.paired(self.sides, site).p(&rise);
+                let p = p_of_rise(&self.grid.paired(self.sides, site), &rise);
                 if rise.needs_no_test() || p <= LEVEL / (TESTS * LOOKS.len()) as f64 {
                     found.push((suspicion, Test::Significant));
                 } else if rise.size(Severity::Worse) >= 1.0 {

@@ -12,10 +12,10 @@ use hms_inputs::{InputError, Inputs};
 use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, Seed, ServiceId};
 use hms_scenario::model::{Episode, EpisodeKind, Episodes, Scenario};
+use hms_trial::judgement::{Impact, Occasion, Paired};
 use serde::{Serialize, Serializer};
 
 use super::cases::Cases;
-use super::judgement::{Impact, Occasion, Paired};
 use super::reach::Reach;
 use super::reading::{LONG_RUN, Reading};
 use super::sites::OVERLOAD;
@@ -631,11 +631,4 @@ impl<'a> Grid<'a> {
         }
         text
     }
-}
-
-/// The items by descending score; equal ones keep their order.
-pub fn ranked<T>(items: impl IntoIterator<Item = T>, score: impl Fn(&T) -> f64) -> Vec<T> {
-    let mut scored = Vec::from_iter(items.into_iter().map(|item| (score(&item), item)));
-    scored.shared_sort_by(|(first, _), (second, _)| second.total_cmp(first));
-    scored.into_iter().map(|(_, item)| item).collect()
 }

@@ -8,7 +8,7 @@
 //! | `table`, `size`, `remote`, `idle` | runs each trial once: at some size, here or on workers |
 //! | `reading` | what is kept of a trial |
 //! | `reuse` | finds the trial that another would repeat |
-//! | `judgement` | *worse*, *harm* and *collapse*, for each entry of the system |
+//! | [`hms_trial::judgement`] | *worse*, *harm* and *collapse*, for each entry of the system |
 //! | `difference` | the paired test, and the interval that belongs to it |
 //! | `cases` | some cases of one kind, on which two rows are compared until the answer is clear |
 //! | `seeds`, `grid` | the cases of episodes: a fair sample of all, or those of each fault and service |
@@ -23,7 +23,6 @@ pub mod difference;
 mod examination;
 mod grid;
 mod idle;
-mod judgement;
 mod reach;
 mod reactions;
 mod reading;
@@ -37,8 +36,9 @@ mod table;
 
 pub use cases::{Cases, Judged, Setback};
 pub use examination::{Examination, Suspicion, Test};
-pub use grid::{Fault, Grid, GridError, Side, Site, note_on_missing_episodes, ranked};
-pub use judgement::{Figure, Impact, Occasion, Paired, Rise, Severity};
+pub use grid::{Fault, Grid, GridError, Side, Site, note_on_missing_episodes};
+pub use hms_trial::judgement::{Figure, Impact, Occasion, Paired, Rise, Severity};
+pub use hms_trial::ranked;
 pub use reach::{Reach, Touch};
 pub use reactions::Reactions;
 pub use reading::{FALLBACK_PRICE, Reading};

@@ -9,10 +9,10 @@ use hms_machine::{Duration, Instant, Reason, ServiceId};
 use hms_scenario::model::Scenario;
 use hms_settings::Symptom;
 use hms_sim::world::Stage;
+use hms_trial::judgement::Impact;
 use hms_trial::scaled::Scale;
 use hms_trial::{Entry, Figure, ObjectiveKind, Outcome, Restoration, SeriesRow};
 
-use super::judgement::Impact;
 use super::reuse::Footprint;
 use super::size::Size;
 use crate::trials::{self, Measured, Step};

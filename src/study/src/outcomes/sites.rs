@@ -11,10 +11,11 @@ use hms_scenario::model::{EpisodeKind, Episodes};
 use hms_settings::{CounterCase, Key, Value};
 use hms_stack::overrides::Scope;
 use hms_trial::cone::Cone;
+use hms_trial::judgement::Occasion;
 use hms_trial::settings::effective;
 
-use super::grid::{Fault, Grid, Side, Site, ranked};
-use super::judgement::Occasion;
+use super::grid::{Fault, Grid, Side, Site};
+use super::ranked;
 use super::reach::Touch;
 use super::reactions::Reactions;
 use super::sample::{self, SERVICES_SAMPLED};

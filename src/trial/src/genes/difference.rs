@@ -6,12 +6,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use hms_inputs::parameters::with_values;
+use crate::settings::{Override, Overrides, Scope, render_tables, with_setting};
+use crate::{StackFiles, StackText, literal, render_stack};
 use hms_machine::sort::SharedSort;
+use hms_settings::parameters::with_values;
 use hms_stack::overrides::{CallNames, Settings};
 use hms_stack::{Configuration, Value};
-use hms_trial::settings::{Override, Overrides, Scope, render_tables, with_setting};
-use hms_trial::{StackFiles, StackText, literal, render_stack};
 
 use super::gene::Gene;
 
@@ -20,7 +20,7 @@ type Assignment<'a> = (Option<&'a Scope>, &'static str, Value);
 
 /// All that a candidate sets otherwise than the baseline, as a stack file states it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Difference {
+pub struct Difference {
     /// The parameters of the whole stack.
     parameters: Vec<(&'static str, Value)>,
     /// The overrides that come after the baseline's.
@@ -94,7 +94,7 @@ impl Difference {
     }
 
     /// The baseline with this difference: what a file gives that extends it and has [`Self::text`].
-    pub(crate) fn apply(&self, baseline: &Configuration) -> Configuration {
+    pub fn apply(&self, baseline: &Configuration) -> Configuration {
         let mut stack = with_values(baseline, &self.parameters);
 
         // A file's own parameter replaces an inherited override of all calls.
@@ -112,7 +112,7 @@ impl Difference {
     }
 
     /// The text that follows `extends` in a stack file.
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         let line = |(name, value): &(&str, Value)| format!("{name} = {}\n", literal(*value));
         let lines: String = self.parameters.iter().map(line).collect();
         let gap = if lines.is_empty() || self.overrides.is_empty() { "" } else { "\n" };

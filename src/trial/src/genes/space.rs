@@ -6,13 +6,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hms_inputs::Inputs;
-use hms_inputs::parameters::{number, value_of};
+use crate::settings::{self, Scope};
 use hms_machine::{Duration, ServiceId};
 use hms_scenario::model::{CallPolicy, Fixed, Operation, Scenario};
+use hms_settings::parameters::{number, value_of};
 use hms_settings::{Key, Level, Setting, System, Values};
 use hms_stack::{Configuration, Value};
-use hms_trial::settings::{self, Scope};
 
 use super::attempts::KnownAttempts;
 use super::dial::Dial;
@@ -22,27 +21,29 @@ use super::workloads::Workload;
 use super::{attempts, groups, traced};
 
 /// The most services that the place of a change names. Its stack file has them all.
-pub(crate) const CALLEES_NAMED: usize = 4;
+pub const CALLEES_NAMED: usize = 4;
 /// The [`Space::size`] of each change, and of one that touches all services. A remedy counts as 1.
 const SIZE_OF_CHANGE: f64 = 0.1;
 const SIZE_OF_REACH: f64 = 0.2;
 
 /// The changes of a candidate: for each changed gene, the position of its value in
 /// [`Gene::values`].
-pub(crate) type Changes = hms_evolve::genome::ChangeList;
+pub type Changes = hms_evolve::genome::ChangeList;
 
 /// All genes of a search.
 #[derive(Clone, Debug)]
-pub(crate) struct Space {
-    pub(crate) genes: Vec<Gene>,
-    pub(crate) scenario: Arc<Scenario>,
+pub struct Space {
+    /// The genes, setting by setting.
+    pub genes: Vec<Gene>,
+    /// The scenario as its file states it.
+    pub scenario: Arc<Scenario>,
     /// The scenarios of a campaign, in all of which a candidate must be valid.
-    pub(crate) others: Vec<Arc<Scenario>>,
+    pub others: Vec<Arc<Scenario>>,
     pub(super) baseline: Configuration,
     pub(super) calls: Vec<Call>,
     attempts: KnownAttempts,
     /// Whether a candidate may execute more writes twice than the baseline.
-    pub(crate) allows_duplicates: bool,
+    pub allows_duplicates: bool,
 }
 
 /// A call of the scenario: of a load or a service, to one operation.
@@ -57,14 +58,13 @@ pub(super) struct Call {
 
 impl Space {
     /// The space with a gene for each of these settings in each place where it can be set: the
-    /// whole stack, a service, or some calls.
-    pub(crate) fn new(
-        inputs: &Inputs,
+    /// whole stack, a service, or some calls. The `scenario` is as its file states it.
+    pub fn new(
+        scenario: &Arc<Scenario>,
+        baseline: &Configuration,
         settings: &[&'static Setting],
         allows_duplicates: bool,
     ) -> Space {
-        let scenario = inputs.stated_scenario();
-        let baseline = inputs.stack();
         let calls = calls_of(scenario);
         let mut space = Space {
             genes: Vec::new(),
@@ -99,7 +99,7 @@ impl Space {
     }
 
     /// A parameter for the whole stack, which may have no other value.
-    pub(crate) fn stack_gene(&self, setting: &'static Setting) -> Gene {
+    pub fn stack_gene(&self, setting: &'static Setting) -> Gene {
         // An override of all calls hides the parameter, and a new value replaces both.
         let mut overrides = self.baseline.overrides.settings();
         let of_all_calls =
@@ -323,7 +323,7 @@ impl Space {
     }
 
     /// The operations that the calls of a gene go to, each once.
-    pub(crate) fn operations_of(&self, gene: &Gene) -> impl Iterator<Item = &Operation> {
+    pub fn operations_of(&self, gene: &Gene) -> impl Iterator<Item = &Operation> {
         let targets = gene.calls.iter().map(|at| (self.calls[*at].to, self.calls[*at].operation));
         BTreeSet::from_iter(targets)
             .into_iter()
@@ -427,7 +427,7 @@ impl Space {
 
     /// The gene by which `gene` gets another setting on the same calls: that of the narrowest scope
     /// that includes them.
-    pub(crate) fn beside(&self, gene: usize, name: &str) -> Option<usize> {
+    pub fn beside(&self, gene: usize, name: &str) -> Option<usize> {
         let own = &self.genes[gene];
         let includes = |other: &Gene| {
             other.calls.is_superset(&own.calls) && other.services.is_superset(&own.services)
@@ -440,7 +440,7 @@ impl Space {
     }
 
     /// Whether a candidate gives a setting this value on the calls of a gene.
-    pub(crate) fn holds(&self, changes: &Changes, gene: usize, name: &str, value: Value) -> bool {
+    pub fn holds(&self, changes: &Changes, gene: usize, name: &str, value: Value) -> bool {
         let stack = self.apply(changes);
         let present = match self.genes[gene].parts.first() {
             Some(scope) => settings::effective(&self.scenario, &stack, scope, name),
@@ -451,7 +451,7 @@ impl Space {
 
     /// Whether two candidates give every call and service the same settings, as when a change of
     /// one call repeats that of all calls. Their trials are then the same.
-    pub(crate) fn are_equivalent(&self, one: &Changes, other: &Changes) -> bool {
+    pub fn are_equivalent(&self, one: &Changes, other: &Changes) -> bool {
         let stacks = [self.apply(one), self.apply(other)];
         let differs = |gene: &&usize| one.get(gene) != other.get(gene);
         let has_no_effect = |gene: &Gene| {
@@ -471,7 +471,7 @@ impl Space {
 
     /// The valid changes by which the baseline gets the values of another stack, as far as the genes
     /// offer them.
-    pub(crate) fn changes_towards(&self, stack: &Configuration) -> Changes {
+    pub fn changes_towards(&self, stack: &Configuration) -> Changes {
         let value_of_gene = |gene: &Gene| {
             let on_calls =
                 gene.calls.iter().map(|at| self.value_on(stack, &self.calls[*at], gene.setting));
@@ -491,12 +491,12 @@ impl Space {
     }
 
     /// The baseline with these changes.
-    pub(crate) fn apply(&self, changes: &Changes) -> Configuration {
+    pub fn apply(&self, changes: &Changes) -> Configuration {
         self.difference(changes).apply(&self.baseline)
     }
 
     /// All that these changes set.
-    pub(crate) fn difference(&self, changes: &Changes) -> Difference {
+    pub fn difference(&self, changes: &Changes) -> Difference {
         Difference::of(self.listed(changes))
     }
 
@@ -508,13 +508,13 @@ impl Space {
     }
 
     /// The number of a candidate's remedies.
-    pub(crate) fn remedies(&self, changes: &Changes) -> usize {
+    pub fn remedies(&self, changes: &Changes) -> usize {
         changes.keys().map(|gene| self.genes[*gene].remedy()).collect::<BTreeSet<_>>().len()
     }
 
     /// The size of a candidate, in remedies: how much there is to review and roll out. The score
     /// charges for it (parsimony pressure).
-    pub(crate) fn size(&self, changes: &Changes) -> f64 {
+    pub fn size(&self, changes: &Changes) -> f64 {
         let genes = || changes.keys().map(|position| &self.genes[*position]);
         let size = self.remedies(changes) as f64 + SIZE_OF_CHANGE * changes.len() as f64;
 
@@ -530,7 +530,7 @@ impl Space {
 
     /// Whether a stack file with these changes would be accepted, and is safe for writes. Two changes
     /// can repeat a write together although neither does alone.
-    pub(crate) fn is_valid(&self, changes: &Changes) -> bool {
+    pub fn is_valid(&self, changes: &Changes) -> bool {
         let stack = self.apply(changes);
         self.scenarios().all(|scenario| settings::check(scenario, &stack).is_ok())
             && self.is_safe(&stack, &Scope::ALL_CALLS)
@@ -543,24 +543,24 @@ impl Space {
 
     /// Some changes without that of one gene, and without any that conflict with the baseline then.
     /// For example, an upper limit cannot stay below the baseline's lower one.
-    pub(crate) fn without(&self, changes: &Changes, gene: usize) -> Changes {
+    pub fn without(&self, changes: &Changes, gene: usize) -> Changes {
         let mut rest = changes.clone();
         rest.remove(&gene);
         if self.apply(&rest).conflicts().is_empty() { rest } else { self.valid_part(&rest) }
     }
 
     /// Some changes [`without`](Self::without) each one of them.
-    pub(crate) fn without_each(&self, changes: &Changes) -> Vec<Changes> {
+    pub fn without_each(&self, changes: &Changes) -> Vec<Changes> {
         changes.keys().map(|gene| self.without(changes, *gene)).collect()
     }
 
     /// These changes if they are valid together. Otherwise each is kept that fits those before it.
-    pub(crate) fn valid_part(&self, changes: &Changes) -> Changes {
+    pub fn valid_part(&self, changes: &Changes) -> Changes {
         self.valid_part_beside(changes, &Changes::new())
     }
 
     /// The same, but those that a valid `parent` has too come first.
-    pub(crate) fn valid_part_beside(&self, changes: &Changes, parent: &Changes) -> Changes {
+    pub fn valid_part_beside(&self, changes: &Changes, parent: &Changes) -> Changes {
         if self.is_valid(changes) {
             return changes.clone();
         }
@@ -577,7 +577,7 @@ impl Space {
     }
 
     /// See [`KnownAttempts::multiply_too_much`].
-    pub(crate) fn multiplies_attempts(&self, changes: &Changes) -> bool {
+    pub fn multiplies_attempts(&self, changes: &Changes) -> bool {
         self.scenario.is_family()
             && changes.keys().any(|at| attempts::adds_attempts(self.genes[*at].setting))
             && self.attempts.multiply_too_much(

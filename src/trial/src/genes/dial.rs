@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use hms_inputs::parameters::number;
 use hms_machine::sort::SharedSort;
 use hms_settings::Setting;
+use hms_settings::parameters::number;
 use hms_stack::Value;
 
 use super::space::{Changes, Gene, Space};
@@ -16,7 +16,7 @@ const GENES_MAX: usize = 6;
 
 /// The genes of one setting.
 #[derive(Clone, Debug)]
-pub(crate) struct Dial<'a> {
+pub struct Dial<'a> {
     space: &'a Space,
     /// Their positions, the widest first.
     positions: Vec<usize>,
@@ -24,7 +24,7 @@ pub(crate) struct Dial<'a> {
 
 impl<'a> Dial<'a> {
     /// One for each setting that a search may change.
-    pub(crate) fn all(space: &'a Space) -> Vec<Dial<'a>> {
+    pub fn all(space: &'a Space) -> Vec<Dial<'a>> {
         let mut dials: Vec<Dial<'a>> = Vec::new();
         for (position, gene) in space.searched().iter().enumerate() {
             match dials.iter_mut().find(|dial| dial.setting().name == gene.setting.name) {
@@ -38,25 +38,28 @@ impl<'a> Dial<'a> {
         dials
     }
 
-    pub(crate) fn setting(&self) -> &'static Setting {
+    /// The setting.
+    pub fn setting(&self) -> &'static Setting {
         self.widest().setting
     }
 
-    pub(crate) fn widest(&self) -> &'a Gene {
+    /// The gene with the most calls or services.
+    pub fn widest(&self) -> &'a Gene {
         &self.space.genes[self.widest_position()]
     }
 
-    pub(crate) fn widest_position(&self) -> usize {
+    /// Its position in the space.
+    pub fn widest_position(&self) -> usize {
         self.positions[0]
     }
 
     /// Its genes with their positions, the widest first.
-    pub(crate) fn genes(&self) -> impl Iterator<Item = (usize, &'a Gene)> {
+    pub fn genes(&self) -> impl Iterator<Item = (usize, &'a Gene)> {
         self.positions.iter().map(|position| (*position, &self.space.genes[*position]))
     }
 
     /// Whether its values have an order. Those of a switch or a choice have none.
-    pub(crate) fn is_ordered(&self) -> bool {
+    pub fn is_ordered(&self) -> bool {
         !matches!(self.widest().values[0], Value::Switch(_) | Value::Choice(_))
     }
 
@@ -65,14 +68,14 @@ impl<'a> Dial<'a> {
     }
 
     /// The changes of a candidate that are of this setting.
-    pub(crate) fn part(&self, changes: &Changes) -> Changes {
+    pub fn part(&self, changes: &Changes) -> Changes {
         let mut part = changes.clone();
         part.retain(|gene, _| self.has(*gene));
         part
     }
 
     /// A candidate with these changes in place of those that it has of this setting.
-    pub(crate) fn replaced(&self, changes: &Changes, part: Changes) -> Changes {
+    pub fn replaced(&self, changes: &Changes, part: Changes) -> Changes {
         let mut child = changes.clone();
         child.retain(|gene, _| !self.has(*gene));
         child.extend(part);
@@ -80,7 +83,7 @@ impl<'a> Dial<'a> {
     }
 
     /// Changes the setting wherever `value_of` gives the position of a value, by the widest genes.
-    pub(crate) fn cover(&self, value_of: impl Fn(&Gene) -> Option<usize>) -> Changes {
+    pub fn cover(&self, value_of: impl Fn(&Gene) -> Option<usize>) -> Changes {
         let mut part = Changes::new();
         let mut covered = BTreeSet::new();
         for (position, gene) in self.genes() {
@@ -96,13 +99,13 @@ impl<'a> Dial<'a> {
     }
 
     /// Gives the setting one value wherever it can have it.
-    pub(crate) fn everywhere(&self, value: Value) -> Changes {
+    pub fn everywhere(&self, value: Value) -> Changes {
         self.cover(|gene| gene.position_of(value))
     }
 
     /// A candidate with the setting so many values higher, or lower for a negative number. `None`
     /// if it has no order, is not set, or is at the end of its range.
-    pub(crate) fn turned(&self, changes: &Changes, steps: isize) -> Option<Changes> {
+    pub fn turned(&self, changes: &Changes, steps: isize) -> Option<Changes> {
         let present = self.part(changes);
         let mut part = present.clone();
         if present.is_empty() {
@@ -119,7 +122,7 @@ impl<'a> Dial<'a> {
     }
 
     /// A candidate whose changes of the setting are left only at the services that `keep` selects.
-    pub(crate) fn restricted(&self, changes: &Changes, keep: &impl Fn(usize) -> bool) -> Changes {
+    pub fn restricted(&self, changes: &Changes, keep: &impl Fn(usize) -> bool) -> Changes {
         let is_kept = |gene: &Gene| gene.services.iter().all(|service| keep(*service));
         let mut part = Changes::new();
         for (position, value) in self.part(changes) {
@@ -140,13 +143,14 @@ impl<'a> Dial<'a> {
 }
 
 impl Gene {
-    pub(crate) fn position_of(&self, value: Value) -> Option<usize> {
+    /// The position of a value, if the gene has it.
+    pub fn position_of(&self, value: Value) -> Option<usize> {
         self.values.iter().position(|offered| *offered == value)
     }
 
     /// How many of its values are below the baseline's. A limit that is not set acts like a very
     /// high one.
-    pub(crate) fn values_below_baseline(&self) -> usize {
+    pub fn values_below_baseline(&self) -> usize {
         let today = self.baseline.and_then(number).unwrap_or(f64::INFINITY);
         self.values.iter().filter(|value| number(**value) < Some(today)).count()
     }

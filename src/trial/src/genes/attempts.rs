@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use crate::settings::{self, Scope};
 use hms_scenario::model::Scenario;
 use hms_settings::{Key, Setting};
 use hms_stack::{Configuration, Value};
-use hms_trial::settings::{self, Scope};
 
 use super::difference::Difference;
 
@@ -20,7 +20,8 @@ const REPEATS_CALLS: [Key; 4] =
 /// The positions of a service and of its operation.
 type Target = (usize, usize);
 
-pub(crate) fn adds_attempts(setting: &Setting) -> bool {
+/// Whether a setting can make a caller send more attempts.
+pub fn adds_attempts(setting: &Setting) -> bool {
     setting.is_retry_condition() || setting.is(Key::RetryAttempts)
 }
 
@@ -61,7 +62,7 @@ fn multiplies_too_much(
 
 /// For each operation, the product of the attempts along the worst chain of calls to it. A retry of
 /// a failed connection does not count.
-pub(crate) fn most_attempts(scenario: &Scenario, stack: &Configuration) -> BTreeMap<Target, u64> {
+pub fn most_attempts(scenario: &Scenario, stack: &Configuration) -> BTreeMap<Target, u64> {
     let mut open = Vec::new();
     for load in &scenario.loads {
         let targets = load.mix.iter().map(|part| (load.service.index(), part.operation));

@@ -7,12 +7,12 @@ use hms_stack::Value;
 
 /// A new timeout or limit lies this many times above what the traces show, since they cover only
 /// minutes.
-pub(crate) const HEADROOM: f64 = 1.5;
+pub const HEADROOM: f64 = 1.5;
 /// The share of the traced requests that all new timeouts together may fail.
 const CUT_MAX: f64 = 0.001;
 
 /// The time after which this value ends a call, if it does.
-pub(crate) fn time_limit(setting: &Setting, value: Value) -> Option<Duration> {
+pub fn time_limit(setting: &Setting, value: Value) -> Option<Duration> {
     match (setting.key()?, value) {
         (Key::Timeout | Key::Deadline, Value::Duration(time)) => Some(time),
         _ => None,
@@ -21,7 +21,7 @@ pub(crate) fn time_limit(setting: &Setting, value: Value) -> Option<Duration> {
 
 /// The traced calls that took more than so many seconds. If that is all whose times are known, it
 /// may be any of the others too.
-pub(crate) fn slower_than(operation: &Operation, seconds: f64) -> u64 {
+pub fn slower_than(operation: &Operation, seconds: f64) -> u64 {
     let Some(traced) = &operation.traced else { return 0 };
     match traced.slowest.iter().filter(|time| time.as_secs_f64() > seconds).count() {
         count if count > 0 && count == traced.slowest.len() => traced.requests,
@@ -30,7 +30,7 @@ pub(crate) fn slower_than(operation: &Operation, seconds: f64) -> u64 {
 }
 
 /// How many traced calls the timeouts of a candidate may cut.
-pub(crate) fn cuts_allowed(scenario: &Scenario) -> u64 {
+pub fn cuts_allowed(scenario: &Scenario) -> u64 {
     let entries = scenario.loads.iter().flat_map(|load| {
         let operations = &scenario.services[load.service.index()].operations;
         load.mix.iter().filter_map(|part| operations[part.operation].traced.as_ref())
@@ -40,11 +40,7 @@ pub(crate) fn cuts_allowed(scenario: &Scenario) -> u64 {
 
 /// The requests at once that this value admits to a service, and their traced peak, if it is such
 /// a limit. One proxy may see all of them.
-pub(crate) fn limit_and_peak(
-    setting: &Setting,
-    value: Value,
-    service: &Service,
-) -> Option<(f64, f64)> {
+pub fn limit_and_peak(setting: &Setting, value: Value, service: &Service) -> Option<(f64, f64)> {
     let Value::Integer(limit) = value else { return None };
     let copies = match setting.key()? {
         Key::ConnectionsPerService | Key::BulkheadCaller => 1,
@@ -56,11 +52,7 @@ pub(crate) fn limit_and_peak(
 
 /// The values with one more after each limit. Between a limit that sheds too early and one that
 /// lets a queue outlast its users, there is often less than a factor of two.
-pub(crate) fn with_finer_limits(
-    setting: &Setting,
-    values: Vec<Value>,
-    service: &Service,
-) -> Vec<Value> {
+pub fn with_finer_limits(setting: &Setting, values: Vec<Value>, service: &Service) -> Vec<Value> {
     let between = |value| match value {
         Value::Integer(limit) => {
             limit_and_peak(setting, value, service).map(|_| Value::Integer(limit * 3 / 2))

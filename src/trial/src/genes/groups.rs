@@ -6,11 +6,11 @@
 
 use std::collections::BTreeSet;
 
-use hms_inputs::parameters::number;
+use crate::settings::{Scope, effective_scenario};
 use hms_machine::ServiceId;
+use hms_settings::parameters::number;
 use hms_settings::{Key, Setting};
 use hms_stack::Value;
-use hms_trial::settings::{Scope, effective_scenario};
 
 use super::space::{Changes, Gene, Space};
 use super::workloads::Workload;
@@ -20,7 +20,7 @@ const TWO: Value = Value::Integer(2);
 
 impl Gene {
     /// The services of a gene for several of them; empty for any other gene.
-    pub(crate) fn group(&self) -> Vec<&str> {
+    pub fn group(&self) -> Vec<&str> {
         let mut names = Vec::new();
         for part in &self.parts {
             if let (Scope::Service(name), 2..) = (part, self.parts.len()) {
@@ -31,7 +31,7 @@ impl Gene {
     }
 
     /// Whether all that it can do is to give single replicas a second one.
-    pub(crate) fn adds_second_replicas(&self) -> bool {
+    pub fn adds_second_replicas(&self) -> bool {
         self.setting.is(Key::Replicas) && self.baseline == ONE && self.values == [TWO]
     }
 }
@@ -94,7 +94,7 @@ impl Space {
     }
 
     /// The position of the gene that gives all single replicas a second one.
-    pub(crate) fn second_replicas(&self) -> Option<usize> {
+    pub fn second_replicas(&self) -> Option<usize> {
         self.genes
             .iter()
             .position(Gene::adds_second_replicas)
@@ -102,7 +102,7 @@ impl Space {
     }
 
     /// The pods that this gene adds, as a share of today's; 0 without it.
-    pub(crate) fn share_of_second_replicas(&self) -> f64 {
+    pub fn share_of_second_replicas(&self) -> f64 {
         let scenario = effective_scenario(&self.scenario, &self.baseline);
         let today: u32 = scenario.services.iter().map(|service| service.replicas).sum();
         let added = self.second_replicas().map_or(0, |gene| self.genes[gene].services.len());
@@ -110,12 +110,12 @@ impl Space {
     }
 
     /// Whether a candidate has that gene.
-    pub(crate) fn has_second_replicas(&self, changes: &Changes) -> bool {
+    pub fn has_second_replicas(&self, changes: &Changes) -> bool {
         self.second_replicas().is_some_and(|gene| changes.contains_key(&gene))
     }
 
     /// The genes that a search draws from. After them may come one that is only offered.
-    pub(crate) fn searched(&self) -> &[Gene] {
+    pub fn searched(&self) -> &[Gene] {
         &self.genes[..self.genes.partition_point(|gene| gene.weight > 0.0)]
     }
 }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use hms_inputs::parameters::number;
+use crate::settings::Scope;
+use hms_settings::parameters::number;
 use hms_settings::{Setting, Values};
 use hms_stack::Value;
-use hms_trial::settings::Scope;
 
 /// One setting in one scope.
 #[derive(Clone, Debug)]
@@ -18,17 +18,17 @@ pub struct Gene {
     /// Its value in the baseline, or the highest of them; `None` if the baseline does not set it.
     pub baseline: Option<Value>,
     /// The lowest of them, if its places differ in the baseline.
-    pub(crate) lowest_baseline: Option<Value>,
+    pub lowest_baseline: Option<Value>,
     /// The other values that it may take, in ascending order; never empty.
     pub values: Vec<Value>,
     /// Positions of the services that it concerns: those that are called, or the one of the scope.
-    pub(crate) services: BTreeSet<usize>,
+    pub services: BTreeSet<usize>,
     /// Whether it leaves out the writes in its scope.
     pub reads_only: bool,
     /// How often it is tried, relative to the other genes of its setting's weight.
-    pub(crate) weight: f64,
+    pub weight: f64,
     /// The switches and choices that must change for it to act.
-    pub(crate) needs: Vec<(&'static str, Value)>,
+    pub needs: Vec<(&'static str, Value)>,
     /// A further value that it brings along, whatever its own.
     pub(super) along: Option<(&'static str, Value)>,
     /// The scopes of its overrides: [`Gene::scope`], or the parts of it that the gene changes.
@@ -39,12 +39,12 @@ pub struct Gene {
 
 impl Gene {
     /// The name of the remedy to which its setting belongs.
-    pub(crate) fn remedy(&self) -> &'static str {
+    pub fn remedy(&self) -> &'static str {
         hms_settings::remedy_of(self.setting.name).0
     }
 
     /// The services to which it narrows a scope of all calls.
-    pub(crate) fn only_callees(&self) -> BTreeSet<&str> {
+    pub fn only_callees(&self) -> BTreeSet<&str> {
         let is_narrowed = self.scope == Some(Scope::ALL_CALLS);
         let keys = self.parts.iter().filter(|_| is_narrowed).flat_map(Scope::keys);
         keys.filter(|(key, _)| *key == "to").map(|(_, callee)| callee).collect()
@@ -52,7 +52,7 @@ impl Gene {
 
     /// The position of the next value between the one at a position and the baseline's. A time limit
     /// that is not set counts as endless.
-    pub(crate) fn step_to_baseline(&self, position: usize) -> Option<usize> {
+    pub fn step_to_baseline(&self, position: usize) -> Option<usize> {
         let own = number(self.values[position])?;
         let baseline = match (self.baseline, self.setting.values) {
             (None, Values::Timeouts) => f64::INFINITY,
@@ -64,7 +64,7 @@ impl Gene {
     }
 
     /// The position of the value that is nearest to a number.
-    pub(crate) fn nearest(&self, wanted: f64) -> usize {
+    pub fn nearest(&self, wanted: f64) -> usize {
         let distance = |at: &usize| {
             number(self.values[*at]).map_or(f64::MAX, |offered| (offered - wanted).abs())
         };
@@ -73,20 +73,20 @@ impl Gene {
     }
 
     /// The position of a value, or else of the nearest one.
-    pub(crate) fn nearest_to(&self, wanted: Value) -> usize {
+    pub fn nearest_to(&self, wanted: Value) -> usize {
         let equal = self.values.iter().position(|value| *value == wanted);
         equal.or(number(wanted).map(|wanted| self.nearest(wanted))).unwrap_or(0)
     }
 
     /// Whether it changes the same setting on all calls or services of another gene, and on more.
-    pub(crate) fn covers(&self, other: &Gene) -> bool {
+    pub fn covers(&self, other: &Gene) -> bool {
         self.setting.name == other.setting.name
             && self.extent().len() > other.extent().len()
             && self.extent().is_superset(other.extent())
     }
 
     /// The positions of its calls, or of its services if it is no setting of calls.
-    pub(crate) fn extent(&self) -> &BTreeSet<usize> {
+    pub fn extent(&self) -> &BTreeSet<usize> {
         if self.calls.is_empty() { &self.services } else { &self.calls }
     }
 
@@ -96,7 +96,7 @@ impl Gene {
     }
 
     /// The other values that it sets together with this one of its own.
-    pub(crate) fn brings(&self, value: Value) -> impl Iterator<Item = (&'static str, Value)> {
+    pub fn brings(&self, value: Value) -> impl Iterator<Item = (&'static str, Value)> {
         let is_new = self.baseline.is_none();
         let switches = if is_new { self.setting.starts_without } else { &[] };
         let off = switches.iter().map(|name| (*name, Value::Switch(false)));

@@ -1,16 +1,17 @@
 //! Which values of a service's settings a scenario lets matter. Each other one would cost trials,
 //! or look free only because no run shows its price.
 
-use hms_inputs::parameters::number;
+use std::collections::BTreeSet;
+
+use crate::settings::replaces_pods;
 use hms_machine::protocol::Protocol;
 use hms_machine::{Duration, ServiceId};
 use hms_scenario::file::Health;
 use hms_scenario::model::{EpisodeKind, FaultKind, Scenario, Service};
 use hms_settings::Key;
+use hms_settings::parameters::number;
 use hms_stack::supervisor::deployment::{BudgetKind, UpdateStrategy};
 use hms_stack::{Configuration, Value};
-use hms_study::remedies::served;
-use hms_trial::settings::replaces_pods;
 
 /// Memory has no price in any objective, so a limit rises at most by this factor.
 const MEMORY_FACTOR_MAX: f64 = 4.0;
@@ -196,4 +197,18 @@ impl<'a> Workload<'a> {
         memory.base.0 as f64 + requests * memory.per_request.0 as f64
             > mebibytes * f64::from(1 << 20)
     }
+}
+
+/// The services on which some request depends. No figure of users tests a change of any other.
+pub fn served(scenario: &Scenario) -> BTreeSet<ServiceId> {
+    let mut served = BTreeSet::new();
+    let mut pending: Vec<ServiceId> = scenario.loads.iter().map(|load| load.service).collect();
+    while let Some(id) = pending.pop() {
+        if served.insert(id) {
+            let service = &scenario.services[id.index()];
+            pending.extend(service.calls().map(|call| call.service));
+            pending.extend(service.needs.iter().chain(&service.readiness_needs));
+        }
+    }
+    served
 }

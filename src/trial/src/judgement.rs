@@ -6,10 +6,9 @@
 use std::sync::Arc;
 
 use hms_machine::format::compact;
-use hms_trial::Entry;
 use serde::{Deserialize, Serialize};
 
-use super::difference::p_above;
+use crate::Entry;
 use crate::units::{percent, time_text};
 
 // These thresholds are a policy, chosen by hand. `docs/judgement.md` states them to users, so change
@@ -35,6 +34,9 @@ const CASE_SHARE: f64 = 0.15;
 
 /// Errors do harm if they double, and rise by this much.
 const HARMFUL_ERRORS: f64 = 0.03;
+/// The share of the threshold for harm from which a rise in errors is *near harm*. A stress test tries
+/// only some faults on some seeds, and others often add the rest.
+const NEAR_HARM: f64 = 0.7;
 /// Any more duplicate writes do harm, beyond this share of the baseline's: the same number of them
 /// gives a slightly different rate if a different number of requests has ended.
 const SAME_DUPLICATES: f64 = 0.01;
@@ -57,7 +59,7 @@ pub struct Impact {
 
 impl Impact {
     /// What a trial that has failed counts as: all requests to the same entries fail.
-    pub(super) fn with_only_errors(&self) -> Impact {
+    pub fn with_only_errors(&self) -> Impact {
         let failed = |entry: &Entry| Entry { error_rate: 1.0, late_error_rate: 1.0, ..*entry };
         Impact { entries: self.entries.iter().map(failed).collect(), ..*self }
     }
@@ -86,7 +88,7 @@ impl Impact {
 }
 
 /// Whether the second of two error rates shows a collapse, and the first does not.
-pub(super) fn is_new_collapse(before: f64, after: f64) -> bool {
+pub fn is_new_collapse(before: f64, after: f64) -> bool {
     after > COLLAPSED && before <= COLLAPSED && after - before > COLLAPSE_GAP
 }
 
@@ -206,11 +208,11 @@ impl Figure {
             // A release that already loses a few requests loses some more with any other pace.
             (Figure::Errors, _) => before.clamp(EVERYDAY_ERRORS, FAULT_ERRORS).max(RISE * before),
             (Figure::DuplicateWrites, _) => DUPLICATES.max(RISE * before),
-            (Figure::Latency, Occasion::Calm) => EVERYDAY_SLOWDOWN.ln(),
+            (Figure::Latency, Occasion::Calm) => libm::log(EVERYDAY_SLOWDOWN),
             // With more replicas, a host has one more often, but a smaller share of the requests.
             // As many requests are late, but a percentile sees only the cases.
             (Figure::Latency, Occasion::Spread) => f64::INFINITY,
-            (Figure::Latency, _) => FAULT_SLOWDOWN.ln(),
+            (Figure::Latency, _) => libm::log(FAULT_SLOWDOWN),
             // Without a fault, there is nothing to recover from.
             (Figure::Collapse, Occasion::Calm) => f64::INFINITY,
             (Figure::Collapse | Figure::LostReplicas, _) => CASE_SHARE,
@@ -255,7 +257,7 @@ impl Figure {
 
 /// The logarithm of the factor by which users wait longer.
 fn slowdown(before: f64, after: f64) -> f64 {
-    ((after + UNNOTICED) / (before + UNNOTICED)).ln()
+    libm::log((after + UNNOTICED) / (before + UNNOTICED))
 }
 
 /// Two configurations in the same cases of one kind.
@@ -290,6 +292,11 @@ impl Rise {
             Severity::Worse => self.by / self.worse_from,
             Severity::Harm => self.by / self.harm_from,
         }
+    }
+
+    /// The rise as a multiple of what a stress test rejects: harm, or for errors *near harm*.
+    pub fn size_under_stress(&self) -> f64 {
+        self.size(Severity::Harm) / if self.figure == Figure::Errors { NEAR_HARM } else { 1.0 }
     }
 
     /// The highest threshold that it reaches.
@@ -366,11 +373,6 @@ impl Paired {
             }
         }
         worst
-    }
-
-    /// The probability of such a rise if there were none, one-sided.
-    pub fn p(&self, rise: &Rise) -> f64 {
-        p_above(&self.rises(rise.figure, rise.entry))
     }
 }
 

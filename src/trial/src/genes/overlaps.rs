@@ -11,7 +11,7 @@ use super::space::{Changes, Gene, Space};
 impl Space {
     /// The genes of a candidate that give a setting another value on some calls or services of `gene`.
     /// `None` if that leaves `value` to none of them.
-    pub(crate) fn exceptions(
+    pub fn exceptions(
         &self,
         (changes, difference): (&Changes, &Difference),
         gene: &Gene,

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::settings::{self, Scope};
 use hms_machine::protocol::{Wire, operation_of};
 use hms_scenario::model::Fixed;
 use hms_settings::{Level, Setting, System};
 use hms_stack::Value;
-use hms_trial::settings::{self, Scope};
 
 use super::space::{Call, Space};
 
