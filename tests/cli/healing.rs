@@ -180,3 +180,30 @@ fn comparisons_also_give_the_time_without_the_faults_that_users_notice_on_neithe
     assert_undiluted(&(2.0 * number(&answer["objectives"][0]["baseline"])).into());
     assert!(answer["notes"].to_string().contains("on neither side"));
 }
+
+#[test]
+fn the_reports_of_hosts_that_have_crashed_do_not_count_for_a_move() {
+    let bench = Bench::new();
+    bench.write(
+        "split.toml",
+        r#"version = 1
+run = { duration = "30s", warmup = "8s" }
+cluster = { zones = 7, nodes = 7 }
+service = [{ name = "api", nodes = [6], startup = "5s" }]
+load = [{ service = "api", arrivals = "20/s" }]
+fault = [
+    { kind = "partition", shape = "partial", sides = [[0, 1, 2], [6]], at = "10s" },
+    { kind = "crash", at = "20s", target = { nodes = [1, 2] } },
+]"#,
+    );
+    let objectives = &hms(&bench, "run split.toml --json").json()["objectives"];
+    assert_eq!(number(&objectives["moved"]["value"]), 0.0, "{objectives}");
+}
+
+#[test]
+fn the_only_host_starts_its_replicas_without_waiting_for_others() {
+    let bench = Bench::new();
+    let objectives =
+        &hms(&bench, "run metastable --set run.duration=5s --set fault=[] --json").json();
+    assert_eq!(number(&objectives["objectives"]["client_loss"]["value"]), 0.0, "{objectives}");
+}

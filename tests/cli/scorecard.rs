@@ -42,10 +42,12 @@ fn json_has_a_row_for_each_target_with_the_documented_keys() {
                 "criterion",
                 "high",
                 "id",
+                "left_out",
                 "low",
                 "lower_bound",
                 "missed_seeds",
                 "pass",
+                "replaced",
                 "seeds_needed",
                 "set_by",
                 "target",
@@ -132,18 +134,18 @@ fn the_reference_suite_measures_the_full_stack_in_runs_of_full_length() {
 }
 
 #[test]
-fn the_time_without_a_majority_is_shown_beside_the_time_to_mitigate() {
+fn faults_without_a_majority_are_left_out_of_the_time_to_mitigate_and_counted() {
     let bench = Bench::new();
     let pause = "[[fault]]\nkind = 'pause'\nat = '10s'\nfor = '9s'\ntarget.nodes = [0, 1]\n";
     bench.write("pause.toml", &(QUIET.replace("10s", "40s") + "timeout = '100ms'\n" + pause));
     let text = bench.hms(&["scorecard", "pause.toml", "--seeds", "2"]).stdout;
-    assert!(text.contains("blocked for 2 of 2") && text.contains("lasted for 9"), "{text}");
-    let unblocked = text.lines().find(|line| line.contains("is not blocked")).unwrap();
+    assert!(text.contains("2 of 2 cases: no majority of the hosts was connected"), "{text}");
+    let unblocked = text.lines().find(|line| line.contains("repairable faults (crash")).unwrap();
     assert!(unblocked.ends_with("not measured"), "{unblocked}");
 }
 
 #[test]
-fn a_lower_bound_is_shown_only_if_an_injected_outage_puts_the_target_out_of_reach() {
+fn a_lower_bound_is_given_only_if_an_injected_outage_puts_the_target_out_of_reach() {
     let bench = Bench::new();
     let scorecard = |lasts: &str, service: &str, format: &[&str]| {
         let faults = format!(
@@ -155,16 +157,24 @@ fn a_lower_bound_is_shown_only_if_an_injected_outage_puts_the_target_out_of_reac
         bench.hms(&[&["scorecard", "outage.toml", "--seeds", "2"], format].concat()).stdout
     };
     let text = scorecard("20s", "replicas = 2", &[]);
-    assert!(text.contains("MISSED, at best 18."), "{text}");
+    assert!(
+        text.contains(
+            "2 of 2 cases: no majority of the hosts was connected by intact links, or a service"
+        ),
+        "{text}"
+    );
     let report = scorecard("20s", "replicas = 2", &["--json"]);
     let report: serde_json::Value = serde_json::from_str(&report).unwrap();
     let rows = report["rows"].as_array().unwrap();
     let bound = rows.iter().map(|row| &row["lower_bound"]).find(|bound| !bound.is_null()).unwrap();
     assert_eq!([&bound["of"], &bound["slow"], &bound["unavoidable"]], [2, 2, 2]);
+    assert!((bound["p95"].as_f64().unwrap() - 18.0).abs() < 0.001, "{bound}");
 
-    let text = scorecard("3s", "startup = '8s'", &[]);
-    let row = text.lines().find(|line| line.contains("repairable faults (crash")).unwrap();
-    assert!(row.ends_with("MISSED") && !text.contains("at least"), "{text}");
+    let report = scorecard("3s", "startup = '8s'", &["--json"]);
+    let report: serde_json::Value = serde_json::from_str(&report).unwrap();
+    let rows = report["rows"].as_array().unwrap();
+    let row = rows.iter().find(|row| !row["blocked"].is_null()).unwrap();
+    assert!(row["pass"] == false && row["lower_bound"].is_null(), "{row}");
 }
 
 #[test]
@@ -194,4 +204,16 @@ fn a_cascade_is_shown_with_its_seed() {
         .stdout;
     let cascades = text.lines().find(|line| line.contains("cascading failures")).unwrap();
     assert!(cascades.ends_with("MISSED with seed 7"), "{cascades}");
+}
+
+#[test]
+fn a_stack_that_never_adapts_to_a_change_of_the_faults_misses_that_target() {
+    let bench = Bench::new();
+    let errors = "[[fault]]\nkind = 'errors'\nat = '70s'\nshare = 0.7\ntarget.service = 'api'";
+    bench.write("errors.toml", &(QUIET.replace("10s", "140s") + errors));
+    let text = bench.hms(&["scorecard", "errors.toml", "--seeds", "2", "--stack", "full"]).stdout;
+    for label in ["generations to adapt", "never adapts"] {
+        let row = text.lines().find(|line| line.contains(label)).unwrap();
+        assert!(row.contains("MISSED"), "{row}");
+    }
 }

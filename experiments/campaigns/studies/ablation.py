@@ -17,7 +17,9 @@ def interval(pairs: pl.DataFrame) -> tuple[float, float, float]:
 def row(pairs: pl.DataFrame) -> str:
     """The row of one case, from its runs beside those of the default."""
     mean, low, high = interval(pairs)
-    worse, better = (pairs["more"] > 0).sum(), (pairs["more"] < 0).sum()
+    # The same failures give a slightly different rate if more requests are still open at the end.
+    failures = (pairs["more"] / 1e6 * pairs["goodput_default"] * pairs["run_length"]).round()
+    worse, better = (failures > 0).sum(), (failures < 0).sum()
     verdict = (
         "helps"
         if low > 0

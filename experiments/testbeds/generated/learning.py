@@ -1,14 +1,13 @@
-"""Measures what the online optimizer gains where faults change, and costs where they do not.
+"""Measures what the online optimizer gains where faults change, and whether it does harm.
 
 `phases` takes scenarios whose two faults fill one half of the run each. In the last third of each
 half it compares the optimizer with the same stack without it, and with the winner of a search on
-that fault alone. `steady` compares the first two on generated systems whose faults recur.
+that fault alone. `shifts` compares the first two in each half of generated systems.
 """
 
 import argparse
 import json
 import math
-import random
 import statistics
 import subprocess
 import tomllib
@@ -16,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
+import shifts
 import systems
 
 OFF = ["--set", "stack.optimizer.enabled=false"]
@@ -23,9 +23,10 @@ FIRST_SEED = 101
 SEEDS = 10
 # A search sees this many seconds of its half.
 SEARCHED = 300
-# A generated system runs for this many seconds, with at most this many requests per second.
-STEADY_SECONDS = 600
-STEADY_RATE = 30.0
+SYSTEMS = 30
+# The optimizer has so many seconds to notice a change, and may then cost so many points.
+GRACE = 30
+TOLERATED = 1.0
 SCREENING_SEEDS = 2
 TEST_SEEDS = 6
 # Of a one-sided paired t-test at the level 0.025, with these seeds.
@@ -62,7 +63,7 @@ class Study:
         columns = ["--mean", "failed,succeeded,degraded", "--format", "jsonl"]
         lines = self.call("query", run, "--table", "series", *where, *columns).splitlines()
         failed, *served = (float(json.loads(line)["mean"]) for line in lines)
-        return 100 * failed / (failed + sum(served))
+        return 100 * failed / max(failed + sum(served), 1e-9)
 
     def steps(self, run: Path) -> int:
         """The number of changes that stayed."""
@@ -117,57 +118,51 @@ def report_phases(study: Study, scenario: Path) -> None:
         print(f"{scenario.stem}, whole run: {label} {whole:.2f} %", flush=True)
 
 
-def write_steady(folder: Path, number: int) -> Path:
-    """A generated system that is running already, and whose faults come again and again."""
-    system, rng = systems.generate(number), random.Random(f"steady-{number}")
-    systems.add_stalls(system, number)
-    scenario = system.scenario
-    scenario["run"] = {"duration": f"{STEADY_SECONDS}s", "warmup": "10s", "running": True}
-    load = scenario["load"][0]
-    rate = float(load["arrivals"]["steps"][0]["rate"].removesuffix("/s"))
-    load["arrivals"] = f"{min(rate, STEADY_RATE)}/s"
-    for fault in scenario["fault"]:
-        del fault["at"]
-        gap = rng.uniform(30, 90)
-        fault["every"] = {"kind": "uniform", "low": f"{gap / 2:.0f}s", "high": f"{gap:.0f}s"}
-
-    file = folder / f"system-{number}.toml"
-    file.write_text(f'stack = "full"\n{system.text()}')
-    return file
-
-
-def rises(study: Study, file: Path, seeds: range) -> tuple[list[float], int]:
-    """By how many points the optimizer raises the error rate on each seed, and all its steps."""
+def rises(study: Study, file: Path, seeds: range) -> tuple[list[list[float]], int]:
+    """By how many points the optimizer raises the error rate, by half and seed, and its changes."""
     off, learning = study.run(file, "off", OFF, seeds), study.run(file, "learning", [], seeds)
-    rates = [
-        [study.error_rate(run, 10, STEADY_SECONDS) for run in runs] for runs in (off, learning)
-    ]
-    return [new - old for old, new in zip(*rates, strict=True)], sum(map(study.steps, learning))
+
+    def of_half(begins: int) -> list[float]:
+        period = (begins + GRACE, begins + shifts.HALF)
+        pairs = zip(off, learning, strict=True)
+        return [
+            study.error_rate(new, *period) - study.error_rate(old, *period) for old, new in pairs
+        ]
+
+    return [of_half(0), of_half(shifts.HALF)], sum(map(study.steps, learning))
 
 
-def report_steady(study: Study, numbers: range) -> None:
-    """Prints the effect on each system. Where it looks harmful, further seeds decide."""
+def report_shifts(study: Study, numbers: range) -> None:
+    """Prints the effect in each half of each system. Where a seed looks harmful, others decide."""
     screening = range(FIRST_SEED, FIRST_SEED + SCREENING_SEEDS)
     worse = 0
     for number in numbers:
-        file = write_steady(study.folder, number)
-        found, steps = rises(study, file, screening)
-        line = f"{file.stem}: {statistics.mean(found):+.3f} points, {steps} steps"
-        if statistics.mean(found) > 0:
-            found, _ = rises(study, file, range(screening.stop, screening.stop + TEST_SEEDS))
-            margin = T_LIMIT * statistics.stdev(found) / math.sqrt(TEST_SEEDS)
-            line += f"; tested: {statistics.mean(found):+.3f} ± {margin:.3f}"
-            worse += statistics.mean(found) > margin
+        system, file = shifts.generate(number), study.folder / f"system-{number}.toml"
+        file.write_text(f'stack = "full"\n{system.text()}')
+        halves, steps = rises(study, file, screening)
+        kinds = " then ".join(fault["kind"] for fault in system.scenario["fault"][:2])
+        means = ", ".join(f"{statistics.mean(half):+.2f}" for half in halves)
+        line = f"{number}, {kinds}: {means} points, {steps} changes"
+
+        if max(map(max, halves)) > TOLERATED:
+            halves, _ = rises(study, file, range(screening.stop, screening.stop + TEST_SEEDS))
+            for half in halves:
+                mean = statistics.mean(half)
+                margin = T_LIMIT * statistics.stdev(half) / math.sqrt(TEST_SEEDS)
+                line += f"; tested: {mean:+.2f} ± {margin:.2f}"
+                worse += mean > max(margin, TOLERATED)
         print(line, flush=True)
-    print(f"significantly worse in {worse} of {len(numbers)}")
+    print(
+        f"significantly worse by over {TOLERATED:g} point in {worse} of {2 * len(numbers)} halves"
+    )
 
 
 def main() -> None:
     """Runs one of the studies. The same command continues one that was interrupted."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("study", choices=["phases", "steady"])
+    parser.add_argument("study", choices=["phases", "shifts"])
     parser.add_argument("scenarios", type=Path, nargs="*", help="for `phases`")
-    parser.add_argument("--first", type=int, default=190_001, help="first system of `steady`")
+    parser.add_argument("--first", type=int, default=230_001, help="first system of `shifts`")
     parser.add_argument("--hms", default="hms", help="the command")
     parser.add_argument("--out", type=Path, default=Path("results/learning"))
     arguments = parser.parse_args()
@@ -175,8 +170,8 @@ def main() -> None:
 
     with ThreadPoolExecutor(2) as pool:
         study = Study(arguments.hms, arguments.out, pool)
-        if arguments.study == "steady":
-            report_steady(study, range(arguments.first, arguments.first + 20))
+        if arguments.study == "shifts":
+            report_shifts(study, range(arguments.first, arguments.first + SYSTEMS))
         for scenario in arguments.scenarios:
             report_phases(study, scenario)
 

@@ -4,7 +4,7 @@ use egui::{Color32, DragValue, Ui};
 use egui_extras::Column;
 use hms_machine::format::three_digits_or_exponent;
 use hms_results::export::Sheet;
-use hms_study::scorecard::Row;
+use hms_study::scorecard::{LeftOut, Row};
 use hms_study::verdict::TargetStatus;
 
 use super::absence;
@@ -103,9 +103,13 @@ impl ScorecardPanel {
                         || NOTHING.to_owned(),
                         |value| three_digits_or_exponent(value) + unit,
                     );
-                    for text in
-                        [measured.label.to_string(), measured.target.clone(), value, interval]
-                    {
+                    let label = match measured.left_out.filter(|left_out| left_out.cases > 0) {
+                        Some(LeftOut { cases, of, because }) => {
+                            format!("{} (without {cases} of {of}: {because})", measured.label)
+                        }
+                        None => measured.label.to_string(),
+                    };
+                    for text in [label, measured.target.clone(), value, interval] {
                         row.col(|ui| {
                             ui.label(&text).on_hover_text(&text);
                         });

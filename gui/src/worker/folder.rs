@@ -219,7 +219,7 @@ pub fn measure(desk: &Desk, inputs: &Inputs, seeds: u64, command_line: Option<St
             command_line,
             scenario: inputs.scenario().name.clone(),
             seeds,
-            rows,
+            rows: rows.into_iter().filter(|row| !row.is_replaced).collect(),
         })),
         Err(error) if desk.control.stops() => desk.show_info(error.to_string()),
         Err(error) => desk.show_error(error.to_string()),

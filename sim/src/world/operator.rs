@@ -148,6 +148,7 @@ impl<M: Machine> World<M> {
         let briefing = self.machine(leader).and_then(M::briefing);
         let (Some(planner), Some(briefing)) = (self.planner, briefing) else { return };
         let plan = planner(&self.scenario, &self.configuration, request, briefing, seed);
+        self.recorder.planning_cpu += plan.cpu;
         let ready_at = now.saturating_add(plan.cpu.saturating_sub(ROUND));
         self.operator.plans.push((leader, ready_at, plan));
     }

@@ -326,6 +326,8 @@ pub struct Recorder {
     pub harm: Harm,
     /// The part of the CPU time of monitoring that metrics took, with the inputs in which they did.
     pub metrics_cpu: Duration,
+    /// The CPU time of the optimizer's plans. No other total has it, since it delays no replica.
+    pub planning_cpu: Duration,
     /// The part of its bytes that carried metrics.
     pub metrics_bytes: u64,
     /// Requests of clients and calls of services, by when they were made, warm-up included.
@@ -445,6 +447,7 @@ impl Recorder {
             stack_bytes_by: [0; COMPONENTS],
             harm: Harm::default(),
             metrics_cpu: Duration::ZERO,
+            planning_cpu: Duration::ZERO,
             metrics_bytes: 0,
             request_log: RequestLog::default(),
             reasons: Reasons::new(Instant::ZERO + warmup),

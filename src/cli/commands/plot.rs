@@ -112,7 +112,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if folder_kind != FolderKind::Run {
         return of_campaign(arguments, &results, folder_kind, tone);
     }
-    let run = Run::read(&hms_results::read(&results)?)?;
+    let stored = hms_results::read(&results)?;
+    let mut run = Run::read(&stored)?;
     let kinds = match arguments.kind {
         KindName::Timeline => vec![Kind::Timeline],
         KindName::Goodput => vec![Kind::Goodput],
@@ -120,6 +121,15 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         KindName::Learning => vec![Kind::Learning],
         KindName::All => Kind::ALL.into_iter().filter(|kind| kind.suits(&run)).collect(),
     };
+
+    // A live run has no control, and nor has one whose inputs this version does not accept.
+    if kinds.contains(&Kind::Learning)
+        && !stored.manifest().live
+        && let Ok(inputs) = hms_results::replay::stored_inputs(&stored)
+    {
+        run.add_control(&inputs.trial());
+    }
+
     let (places, format) =
         places(arguments, &results, &kinds.iter().map(|kind| kind.name()).collect::<Vec<_>>())?;
     for (kind, path) in kinds.iter().zip(places) {

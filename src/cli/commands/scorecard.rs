@@ -51,8 +51,10 @@ After --minutes, and after Ctrl-C, the scorecard covers the seeds that finished 
 
 Exit codes: 0 no target is missed, 5 too few minutes for one seed, 7 a target is missed, 130 interrupted.
 --json prints one object: seeds, scenarios,
-  rows: [{ id, set_by, criterion, target, value, low, high, pass, verdict, seeds_needed, missed_seeds, blocked, lower_bound }].
+  rows: [{ id, set_by, criterion, target, value, low, high, pass, verdict, seeds_needed, missed_seeds, left_out, replaced, blocked, lower_bound }].
   set_by: `scenario`, `design` or `hms`.
+  left_out: { cases, of, because }: the cases in which no stack could meet the target, or null.
+  replaced: true for a row that counts those cases too; it is not in the table, and does not decide the exit code.
   blocked: { faults, of, p95 } and lower_bound: { p95, low, high, of, slow, unavoidable } explain the time to mitigate repairable faults; otherwise null.
   missed_seeds: the seeds that miss a maximum or a target of 0; see `hms run SCENARIO --stack STACK --seed N`.
   pass: true (met), false (missed) or null (inconclusive).
@@ -137,9 +139,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         time_limit.ended_early(&format!(": these are the figures of {seeds} of {wanted} seeds"))?;
     }
     let inconclusive =
-        rows.iter().filter(|row| row.verdict == Some(TargetStatus::Inconclusive)).count();
+        shown(&rows).filter(|row| row.verdict == Some(TargetStatus::Inconclusive)).count();
     if inconclusive > 0 && !arguments.json {
-        let needed = rows.iter().filter_map(|row| row.seeds_needed).max();
+        let needed = shown(&rows).filter_map(|row| row.seeds_needed).max();
         let hint = needed.map_or_else(String::new, |seeds| {
             format!("; --seeds {seeds} would decide those that more seeds can decide")
         });
@@ -148,7 +150,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if !arguments.json {
         output::next("", &[format!("hms presets {}", quoted(&arguments.scenarios[0]))]);
     }
-    fail_if_missed(rows.iter())
+    fail_if_missed(shown(&rows))
 }
 
 /// Judges the full stack, or the one that is given, on the reference suite.
@@ -201,7 +203,7 @@ fn run_suite(arguments: &Arguments) -> Result<(), Failure> {
     if !time_limit.should_continue() {
         time_limit.ended_early("; more --minutes may decide the inconclusive targets")?;
     }
-    fail_if_missed(scored.iter().flat_map(|part| &part.rows))
+    fail_if_missed(scored.iter().flat_map(|part| shown(&part.rows)))
 }
 
 fn load(scenario: &Path, stack: Option<&Path>, arguments: &Arguments) -> Result<Inputs, Failure> {
@@ -210,6 +212,11 @@ fn load(scenario: &Path, stack: Option<&Path>, arguments: &Arguments) -> Result<
     let paths =
         Paths { scenario: &scenario, stack: stack.as_deref(), overrides: &arguments.overrides };
     Ok(Inputs::load(&paths, Seed(arguments.seed), Detail::Changes)?)
+}
+
+/// The rows of the table.
+fn shown(rows: &[Row]) -> impl Iterator<Item = &Row> {
+    rows.iter().filter(|row| !row.is_replaced)
 }
 
 fn fail_if_missed<'a>(rows: impl Iterator<Item = &'a Row>) -> Result<(), Failure> {
@@ -222,13 +229,10 @@ fn fail_if_missed<'a>(rows: impl Iterator<Item = &'a Row>) -> Result<(), Failure
     }
 }
 
-/// The verdict of a missed target, with its lower bound or the first seeds to run again.
+/// The verdict of a missed target, with the first seeds to run again.
 fn missed(row: &Row) -> String {
     match row.missed_seeds.as_slice() {
-        [] => match row.lower_bound {
-            Some(bound) => format!("MISSED, at best {} s", four_digits(bound.p95)),
-            None => "MISSED".to_owned(),
-        },
+        [] => "MISSED".to_owned(),
         [seed] => format!("MISSED with seed {seed}"),
         [first, second] => format!("MISSED with seeds {first} and {second}"),
         [first, second, more @ ..] => {
@@ -247,7 +251,7 @@ fn table(rows: &[Row]) -> String {
         "95 % interval",
         "",
     ]);
-    for row in rows {
+    for row in shown(rows) {
         let interval = row
             .low
             .zip(row.high)
@@ -281,24 +285,14 @@ fn table(rows: &[Row]) -> String {
             "\nShares of CPU are simulated, from the assumed `host.stack_cpu` for each input.\n",
         );
     }
-    if let Some(scorecard::Blocked { faults, of, p95 }) = rows.iter().find_map(|row| row.blocked) {
-        let _ = writeln!(
-            text,
-            "\nRecovery counts as blocked for {faults} of {of} repairable faults with an outage: within 5 s,\n\
-             no host reached a majority over intact links, or a fault of kind `outage` was active.\n\
-             That lasted for {} s from the start of the fault (p95 of all {of}).",
-            four_digits(p95)
-        );
+
+    let left_out = shown(rows).filter_map(|row| Some((&row.label, row.left_out?)));
+    let left_out: Vec<_> = left_out.filter(|(_, left_out)| left_out.cases > 0).collect();
+    if !left_out.is_empty() {
+        text.push_str("\nLeft out by the ground truth:\n");
     }
-    if let Some(bound) = rows.iter().find_map(|row| row.lower_bound) {
-        let scorecard::LowerBound { of, slow, unavoidable, .. } = bound;
-        let [p95, low, high] = [bound.p95, bound.low, bound.high].map(four_digits);
-        let _ = writeln!(
-            text,
-            "\n{slow} of {of} repairable faults with an outage are not mitigated within 5 s of their detection.\n\
-             {unavoidable} of them cannot be: `outage` or `poison` faults go on failing calls despite all allowed retries.\n\
-             With the same detections, the p95 is therefore at least {p95} s (95 % interval {low} to {high})."
-        );
+    for (label, scorecard::LeftOut { cases, of, because }) in left_out {
+        let _ = writeln!(text, "  {label}\n    {cases} of {of} cases: {because}");
     }
     text
 }

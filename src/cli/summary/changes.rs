@@ -1,5 +1,4 @@
-//! Configuration changes in a run: their history, why they were stopped, and how the cluster
-//! adapted.
+//! Configuration changes in a run: their history, and why they were stopped.
 
 use std::fmt::Write as _;
 
@@ -9,13 +8,13 @@ use hms_machine::change::{ChangeId, ChangeStep};
 use hms_machine::format::{self, clock};
 use hms_machine::sort::SharedSort;
 use hms_scenario::model::Scenario;
+use hms_trial::Outcome;
 use hms_trial::checkers::changes::{Change, Changes};
-use hms_trial::{Outcome, Unit};
 
-use super::{View, with_unit};
+use super::View;
 use crate::style::{Style, paint};
 
-/// Changes and adaptations that are listed; the others are only counted.
+/// Changes that are listed; the others are only counted.
 const SHOWN: usize = 24;
 /// Changes that the brief view lists.
 const SHOWN_BRIEF: usize = 4;
@@ -106,20 +105,6 @@ fn write_figures(text: &mut String, scenario: &Scenario, changes: &Changes) {
             "{label:>22}  {name} = {value}, by {} ({})",
             change.name,
             clock(change.at)
-        );
-    }
-    for adaptation in
-        changes.adaptations.iter().filter(|adaptation| adaptation.steps > 0).take(SHOWN)
-    {
-        let curve: Vec<_> =
-            adaptation.losses.iter().map(|loss| with_unit(*loss, Unit::Ratio)).collect();
-        let label = format!("adapted from {}", clock(adaptation.at));
-        let state = if adaptation.has_converged { "converged" } else { "not converged" };
-        let _ = writeln!(
-            text,
-            "{label:>22}  {state} after {}; error rate: {}",
-            format::duration(adaptation.took),
-            curve.join(" → ")
         );
     }
     let _ = writeln!(text);

@@ -103,7 +103,11 @@ impl Run {
         let kind = named("plot", kind, &plots::Kind::ALL, plots::Kind::name)?;
         let format = named("format", format, &Format::ALL, Format::name)?;
         Ok(py.detach(|| {
-            plots::draw(kind, format, Tone::Light, &plots::Run::of(&self.inputs, &self.outcome))
+            let mut run = plots::Run::of(&self.inputs, &self.outcome);
+            if kind == plots::Kind::Learning {
+                run.add_control(&self.inputs.trial());
+            }
+            plots::draw(kind, format, Tone::Light, &run)
         }))
     }
 }

@@ -75,7 +75,7 @@ def test_queries_agree_with_duckdb(plan: hms.Plan) -> None:
     for source in ("plan", "out", "groups.parquet"):
         line = f"query {source} --where stack.supervisor.backoff<500ms --where replicate!=1 --by scenario,case,replicate"
         found = pl.read_csv(command(f"{line} --mean goodput,events --format csv").encode())
-        assert found.filter(column="goodput").drop("column", "low", "high").rows() == expected
+        assert found.filter(column="goodput").drop("column", "low", "high", "censored_rows").rows() == expected
     whole = json.loads(command("query plan --mean goodput --format jsonl"))
     assert (whole["mean"], whole["low"], whole["high"]) == pytest.approx(hms.statistics.t_interval(runs["goodput"]))
     assert command("query plan --table incidents --where kind=hang --where start_ns=8s --format csv") == "rows\n20\n"

@@ -200,6 +200,13 @@ impl Trial {
         Prepared::new(scenario, stack).trial(seed)
     }
 
+    /// The control of a trial with the optimizer: the same seed and stack without it.
+    pub fn without_optimizer(&self) -> Trial {
+        let mut control = Trial { detail: Detail::Changes, ..self.clone() };
+        control.stack.optimizer.enabled = false;
+        control
+    }
+
     /// The faults that it will meet, without a run.
     pub fn faults(&self) -> Vec<hms_sim::faults::ScheduledFault> {
         let generate = || {

@@ -15,21 +15,24 @@ use crate::widgets::legend;
 use crate::widgets::save::save_menu;
 use crate::widgets::scatter::{Axis, Scatter};
 
-/// The curve of a run, and behind it that of the run with which it is compared.
+/// The curve of a run, and behind it that of the run with which it is compared, or of its
+/// control.
 pub(super) fn curve_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
     let colors = Colors::of(ui);
     let mut curves = Vec::new();
     if let Some(other) = view.overlaid() {
-        curves.push((other.name_beside(run), colors.quiet, &other.learning.0));
+        curves.push((other.name_beside(run), colors.quiet, &other.learning.rates));
+    } else if !run.learning.control.is_empty() {
+        curves.push(("without the optimizer".to_owned(), colors.quiet, &run.learning.control));
     }
-    curves.push((run.configuration.clone(), colors.accent, &run.learning.0));
+    curves.push((run.configuration.clone(), colors.accent, &run.learning.rates));
 
     ui.horizontal(|ui| {
         ui.heading("Learning curve");
         for (name, color, _) in curves.iter().rev() {
             legend::entry(ui, name, legend::patch(*color));
         }
-        note(ui, &format!("error rate, smoothed over ± {}", duration(run.learning.1)));
+        note(ui, &format!("error rate, smoothed over ± {}", duration(run.learning.width)));
     });
 
     let rates = curves.iter().flat_map(|(.., curve)| curve.iter().map(|(_, rate)| *rate));

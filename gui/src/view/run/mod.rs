@@ -47,8 +47,8 @@ pub struct RunView {
     pub warnings: Vec<String>,
     /// Its pushes of configuration.
     pub pushes: Vec<Push>,
-    /// Its error rate in percent by seconds, and the time over which that is smoothed.
-    pub learning: (Vec<(f64, f64)>, hms_machine::Duration),
+    /// Its error rate over time.
+    pub learning: hms_results::plots::LearningCurve,
     /// Its services and calls.
     pub graph: Graph,
     /// The traffic between them. A run from a folder has none until it is restored.

@@ -1,10 +1,13 @@
 //! The one pass that names all that a user has written and that cannot have its effect. `hms check`,
 //! runs, comparisons, sweeps, searches and the app show its warnings.
 
+use std::collections::BTreeSet;
+
 use std::sync::LazyLock;
 
 use hms_machine::format::counted;
-use hms_scenario::model::Scenario;
+use hms_machine::sort::SharedSort;
+use hms_scenario::model::{Fault, Scenario, Start};
 use hms_stack::Configuration;
 use hms_stack::health::alerts::AlertRoute;
 use hms_trial::settings::{ReplacedTimeout, replaced_timeouts};
@@ -83,20 +86,32 @@ fn routes(stack: &Configuration) -> Vec<String> {
 
 /// Pushes of settings that every run must refuse, although their author names no flaw.
 fn pushes(scenario: &Scenario, stack: &Configuration) -> Vec<String> {
-    let pushes = scenario.faults.iter().filter_map(|fault| Some((&fault.name, fault.kind.push()?)));
-    let (names, documents): (Vec<_>, Vec<_>) = pushes
-        .filter(|(_, push)| push.flaw.is_none() && !push.set.is_empty())
-        .map(|(name, push)| (name, &push.set))
-        .unzip();
-    if documents.is_empty() {
+    let pushes = scenario.faults.iter().filter_map(|fault| Some((fault, fault.kind.push()?)));
+    let mut pushes =
+        Vec::from_iter(pushes.filter(|(_, push)| push.flaw.is_none() && !push.set.is_empty()));
+    if pushes.is_empty() {
         return Vec::new();
     }
 
-    let warning = |(name, refusal): (&String, Option<String>)| {
-        Some(format!("every run refuses the push `{}`: {}", name.escape_debug(), refusal?))
+    // A push at random times may come before the others, or after them. So may one that is repeated.
+    let times = |fault: &Fault| match &fault.start {
+        Start::At(times) => (times.iter().min().copied(), times.len() == 1),
+        Start::Every(_) | Start::Trace(_) => (None, false),
     };
+    pushes.shared_sort_by_key(|(fault, _)| times(fault).0);
+    let again = Vec::from_iter(pushes.iter().copied().filter(|(fault, _)| !times(fault).1));
+    let documents = Vec::from_iter(pushes.iter().chain(&again).map(|(_, push)| &push.set));
     let refusals = hms_stack::rollout::refusals(stack, &documents);
-    names.into_iter().zip(refusals).filter_map(warning).collect()
+
+    let late = again.iter().zip(&refusals[pushes.len()..]);
+    let taken_later = BTreeSet::from_iter(
+        late.filter(|(_, refusal)| refusal.is_none()).map(|((fault, _), _)| &fault.name),
+    );
+    let warning = |((fault, _), refusal): (&(&Fault, _), &Option<String>)| {
+        let refusal = refusal.as_ref().filter(|_| !taken_later.contains(&fault.name))?;
+        Some(format!("every run refuses the push `{}`: {refusal}", fault.name.escape_debug()))
+    };
+    pushes.iter().zip(&refusals).filter_map(warning).collect()
 }
 
 /// Stated timeouts that an override of the stack replaces.

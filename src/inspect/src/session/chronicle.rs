@@ -151,7 +151,13 @@ impl Chronicle {
     pub fn of(inputs: &Inputs, outcome: Outcome) -> Chronicle {
         let table = |table| frame(table, inputs, &outcome);
         let tables = Tables { incidents: table(Table::Incidents), series: table(Table::Series) };
-        let picture = plots::Run::of(inputs, &outcome);
+        let mut picture = plots::Run::of(inputs, &outcome);
+        if plots::Kind::Learning.suits(&picture) {
+            // A fork has faults that its inputs lack.
+            let mut trial = inputs.trial();
+            trial.schedule = Some(Schedule::clone(&outcome.schedule));
+            picture.add_control(&trial);
+        }
         let why = outcome.diagnosis(&inputs.trial().scenario).map(|diagnosis| diagnosis.sentence);
         let lost_quorum = outcome.findings.quorum_lost.as_ref().map(|lost| {
             format!("The {}. {}.", lost.text(inputs.scenario()), QuorumLost::CONSEQUENCE)
@@ -186,8 +192,12 @@ impl Chronicle {
             incidents: results.table(Table::Incidents)?,
             series: results.table(Table::Series)?,
         };
+        let mut picture = plots::Run::read(&results)?;
+        if plots::Kind::Learning.suits(&picture) && !results.manifest().live {
+            picture.add_control(&inputs.trial());
+        }
         let rest = Rest {
-            picture: plots::Run::read(&results)?,
+            picture,
             hash: results.manifest().trace_hash.clone(),
             events: results.manifest().events,
             objectives: objectives(&results)?,

@@ -1,13 +1,16 @@
-//! The learning curve: the error rate over time, and each change of the configuration with its
+//! The learning curve: the error rate over time beside its control, and each change of the configuration with its
 //! reason.
 
+use std::collections::BTreeSet;
+
 use hms_machine::format::{clock, duration};
+use hms_machine::sort::SharedSort;
 use hms_machine::{Duration, Instant};
 
 use super::axes::{Panel, TimeAxis, from_zero};
 use super::canvas::{Align, Canvas, Point, Writing};
 use super::goodput::shade_faults;
-use super::run::{Change, Interval, Run};
+use super::run::{Change, Interval, Run, folded};
 use super::style::{HEALED, SUCCEEDED, Theme};
 use super::{Key, MARGIN, RIGHT, WIDTH, draw_heading, draw_legend, draw_triangle};
 
@@ -32,9 +35,11 @@ pub(super) fn draw(run: &Run, theme: &Theme) -> Canvas {
     let mut canvas = Canvas::new(WIDTH, (LIST_TOP + LINE * lines as f64) as u32, theme.background);
     draw_heading(&mut canvas, theme, &format!("{}: learning curve", run.scenario), &run.subtitle());
 
-    let (curve, width) = run.learning_curve();
+    let LearningCurve { rates: curve, control, width } = run.learning_curve();
     let time = TimeAxis::new(run.length);
-    let up = from_zero(curve.iter().map(|(_, rate)| *rate).fold(0.0, f64::max));
+    let highest = curve.iter().chain(&control).map(|(_, rate)| *rate).fold(0.0, f64::max);
+    // With its margin, the axis then ends at 100 %.
+    let up = from_zero(highest.min(96.0));
     let panel =
         Panel { left: LEFT, right: RIGHT, top: 118.0, bottom: 450.0, across: time.scale(), up };
     panel.draw_across(&mut canvas, theme, &time.ticks(), Some(&time.title()));
@@ -43,6 +48,15 @@ pub(super) fn draw(run: &Run, theme: &Theme) -> Canvas {
     shade_faults(&mut canvas, theme, run, &panel);
     if curve.is_empty() {
         panel.draw_absence(&mut canvas, theme, "no requests completed in this run");
+    }
+    if !control.is_empty() {
+        let control = control.into_iter().map(|(at, rate)| panel.point(at, rate));
+        canvas.line(control.collect(), 4.5, theme.axis);
+        let curves = [
+            (Key::Line, SUCCEEDED, "with the optimizer"),
+            (Key::Line, theme.axis, "same seed without it"),
+        ];
+        draw_legend(&mut canvas, theme, RIGHT, panel.top - 41.0, &curves);
     }
     canvas.line(
         curve.into_iter().map(|(at, rate)| panel.point(at, rate)).collect(),
@@ -56,21 +70,55 @@ pub(super) fn draw(run: &Run, theme: &Theme) -> Canvas {
     canvas
 }
 
+/// The percentage of failed requests by seconds.
+#[derive(Clone, Debug, PartialEq)]
+pub struct LearningCurve {
+    /// That of a run.
+    pub rates: Vec<(f64, f64)>,
+    /// That of its [control](Run::control).
+    pub control: Vec<(f64, f64)>,
+    /// The time on each side over which both are smoothed, but never across a change of the settings
+    /// or of the faults.
+    pub width: Duration,
+}
+
 impl Run {
-    /// The percentage of failed requests by seconds, and the time on each side over which it is
-    /// smoothed.
-    pub fn learning_curve(&self) -> (Vec<(f64, f64)>, Duration) {
+    /// Its error rate over time.
+    pub fn learning_curve(&self) -> LearningCurve {
         let width = Duration::from_secs((SMOOTHING * self.length).ceil() as u64);
-        (moving_error_rate(self, width.as_secs_f64()), width)
+        let breaks = self.breaks(width.as_secs_f64());
+        let curve = |intervals: &[Interval]| {
+            let mut steps = folded(intervals, POINTS);
+            steps.retain(|step| step.from >= self.warmup);
+
+            // A step belongs to the time in which its middle lies.
+            let part =
+                |step: &Interval| breaks.partition_point(|at| 2.0 * at <= step.from + step.to);
+            let parts = steps.chunk_by(|step, next| part(step) == part(next));
+            parts.flat_map(|steps| moving_error_rate(steps, width.as_secs_f64())).collect()
+        };
+        LearningCurve { rates: curve(&self.intervals), control: curve(&self.control), width }
+    }
+
+    /// In order: when a change has reached all nodes, when a kind of fault first comes, and when a
+    /// fault that outlasts the smoothing over this `width` begins or ends.
+    fn breaks(&self, width: f64) -> Vec<f64> {
+        let mut breaks = Vec::from_iter(self.changes.iter().filter_map(|change| change.applied));
+        let mut kinds = BTreeSet::new();
+        for fault in &self.faults {
+            let end = fault.end.unwrap_or(self.length);
+            let is_long = end - fault.start >= width;
+            breaks.extend((kinds.insert(&fault.kind) || is_long).then_some(fault.start));
+            breaks.extend(is_long.then_some(end));
+        }
+        breaks.shared_sort_by(f64::total_cmp);
+        breaks
     }
 }
 
 /// Times, each with the percentage of failed requests within `width` seconds of it. The weights fall
 /// with the distance, or the curve would jump with every incident.
-fn moving_error_rate(run: &Run, width: f64) -> Vec<Point> {
-    let mut steps = run.folded(POINTS);
-    steps.retain(|step| step.from >= run.warmup);
-
+fn moving_error_rate(steps: &[Interval], width: f64) -> Vec<Point> {
     let point = |center: &Interval| {
         let weight = |step: &Interval| (1.0 - (step.to - center.to).abs() / width).max(0.0);
         let ended: f64 = steps.iter().map(|step| weight(step) * step.ended()).sum();

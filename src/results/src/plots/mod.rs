@@ -31,6 +31,7 @@ pub use canvas::encode as encode_png;
 pub use chart::{CURVE_COLORS, Chart, ChartCurve, CurveRole, HeatMap};
 pub use elections::{ElectionCurve, ElectionPoint, draw_elections};
 pub use fonts::unreadable_in_png;
+pub use learning::LearningCurve;
 pub use model_check::{ModelRow, ModelSide, draw_model_check};
 pub use run::{Change, Curve, Fault, Interval, Run};
 

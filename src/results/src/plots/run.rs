@@ -3,7 +3,7 @@
 use hms_inputs::Inputs;
 use hms_machine::format::{counted, percent};
 use hms_machine::sort::SharedSort;
-use hms_trial::{Outcome, fault_label};
+use hms_trial::{Outcome, SeriesRow, Trial, fault_label};
 use polars::prelude::DataFrame;
 
 use crate::{Results, ResultsError, Table, frame};
@@ -29,6 +29,8 @@ pub struct Run {
     pub availability: Option<f64>,
     /// Pushes and plans, in order of time.
     pub changes: Vec<Change>,
+    /// The series of the same seed without the optimizer; empty before [`Run::add_control`].
+    pub control: Vec<Interval>,
 }
 
 /// A push, or a plan of the optimizer.
@@ -127,6 +129,27 @@ impl Run {
         Run { warmup: inputs.scenario().run.warmup.as_secs_f64(), changes, ..made }
     }
 
+    /// Simulates the `trial` of this run without its optimizer, if it has one.
+    pub fn add_control(&mut self, trial: &Trial) {
+        if !trial.stack.optimizer.enabled {
+            return;
+        }
+        // A control that exceeds the limits of a run is left out of the picture.
+        let Ok(control) = trial.without_optimizer().run() else { return };
+
+        let mut from = 0.0;
+        let interval = |row: &SeriesRow| Interval {
+            from: std::mem::replace(&mut from, row.at.as_secs_f64()),
+            to: row.at.as_secs_f64(),
+            succeeded: (row.requests.ended() - row.requests.failed) as f64,
+            degraded: 0.0,
+            failed: row.requests.failed as f64,
+            latency_p50: None,
+            latency_p99: None,
+        };
+        self.control = control.recorder.series.iter().map(interval).collect();
+    }
+
     fn from_tables(
         table: &dyn Fn(Table) -> Result<DataFrame, ResultsError>,
     ) -> Result<Run, ResultsError> {
@@ -148,6 +171,7 @@ impl Run {
             curves: curves(&table(Table::Latencies)?),
             availability: floats(&runs, "availability").pop().flatten(),
             changes: Vec::new(),
+            control: Vec::new(),
         })
     }
 
@@ -168,20 +192,25 @@ impl Run {
     /// The series in at most `most` intervals: counts are added up, of latencies the largest is
     /// kept.
     pub(super) fn folded(&self, most: usize) -> Vec<Interval> {
-        let size = self.intervals.len().div_ceil(most).max(1);
-        let larger =
-            |one: Option<f64>, other: Option<f64>| one.into_iter().chain(other).reduce(f64::max);
-        let join = |one: Interval, other: &Interval| Interval {
-            from: one.from,
-            to: other.to,
-            succeeded: one.succeeded + other.succeeded,
-            degraded: one.degraded + other.degraded,
-            failed: one.failed + other.failed,
-            latency_p50: larger(one.latency_p50, other.latency_p50),
-            latency_p99: larger(one.latency_p99, other.latency_p99),
-        };
-        self.intervals.chunks(size).map(|part| part[1..].iter().fold(part[0], join)).collect()
+        folded(&self.intervals, most)
     }
+}
+
+/// See [`Run::folded`].
+pub(super) fn folded(intervals: &[Interval], most: usize) -> Vec<Interval> {
+    let size = intervals.len().div_ceil(most).max(1);
+    let larger =
+        |one: Option<f64>, other: Option<f64>| one.into_iter().chain(other).reduce(f64::max);
+    let join = |one: Interval, other: &Interval| Interval {
+        from: one.from,
+        to: other.to,
+        succeeded: one.succeeded + other.succeeded,
+        degraded: one.degraded + other.degraded,
+        failed: one.failed + other.failed,
+        latency_p50: larger(one.latency_p50, other.latency_p50),
+        latency_p99: larger(one.latency_p99, other.latency_p99),
+    };
+    intervals.chunks(size).map(|part| part[1..].iter().fold(part[0], join)).collect()
 }
 
 impl Interval {

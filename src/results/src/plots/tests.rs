@@ -131,3 +131,30 @@ fn a_fault_that_has_a_name_is_called_by_it() {
     let svg = String::from_utf8(draw(Kind::Timeline, Format::Svg, Tone::Light, &run)).unwrap();
     assert!(svg.contains("cable_cut") && svg.contains("agent crash"));
 }
+
+#[test]
+fn a_learning_curve_has_its_control_and_is_not_smoothed_across_a_change() {
+    let inputs = fixture::inputs(1);
+    let mut run =
+        Run { faults: Vec::new(), warmup: 0.0, ..Run::of(&inputs, &fixture::run(&inputs)) };
+    let middle = run.intervals[run.intervals.len() / 2].to;
+    for interval in &mut run.intervals {
+        let failed = f64::from(interval.to <= middle);
+        (interval.failed, interval.succeeded, interval.degraded) = (failed, 1.0 - failed, 0.0);
+    }
+    let is_sharp = |run: &Run| {
+        run.learning_curve().rates.iter().all(|(_, rate)| *rate == 0.0 || *rate > 99.999)
+    };
+    assert!(!is_sharp(&run));
+    let (state, reason) = ("finished".to_owned(), String::new());
+    run.changes.push(Change { at: middle, state, reason, applied: Some(middle) });
+    assert!(is_sharp(&run));
+
+    let mut trial = inputs.trial();
+    run.add_control(&trial);
+    assert!(run.control.is_empty(), "it has no optimizer");
+    trial.stack.optimizer.enabled = true;
+    run.add_control(&trial);
+    let svg = String::from_utf8(draw(Kind::Learning, Format::Svg, Tone::Light, &run)).unwrap();
+    assert!(!run.learning_curve().control.is_empty() && svg.contains("same seed without it"));
+}

@@ -128,7 +128,15 @@ impl Node {
             let measure = || reports?.conditions(&self.directory, optimizer.window, now);
             let mut services = (0..self.directory.services.len()).map(ServiceId::from_index);
             let has_outage = services.any(|service| !self.peers.has_ready(service));
-            leader.plan(optimizer, has_outage, measure, &mut changes.planning_cpu, cx);
+            let is_host_down =
+                self.peers.members().any(|host| !self.cluster.is_up(host, &self.peers));
+            leader.plan(
+                optimizer,
+                (has_outage, is_host_down),
+                measure,
+                &mut changes.planning_cpu,
+                cx,
+            );
         }
         leader.poll(optimizer, cx);
         self.control(None, cx);

@@ -80,8 +80,10 @@ impl Node {
         self.begin_endpoints(cx);
         self.start_voter(cx);
         self.write_life(self.life.incarnation, cx);
-        if self.configuration.placement.enabled {
-            let asked = self.nodes_to_ask();
+
+        // The only host has nobody to wait for.
+        let asked = self.nodes_to_ask();
+        if self.configuration.placement.enabled && !asked.is_empty() {
             asked.iter().for_each(|peer| cx.send(*peer, StackMessage::Ask));
             self.life.asked = asked.len();
             self.life.wait_until = Some(cx.now + self.configuration.placement.ask);

@@ -247,6 +247,9 @@ impl Node {
             let epoch = self.assignments.epoch_of(agent);
             self.peers.moved(agent, to);
             self.cluster.moved(agent, from, to, &self.peers, cx.now);
+            if self.is_return(agent, to) {
+                self.cluster.returned(agent);
+            }
 
             let is_hung = self.recovery.is_hung(agent);
             if is_hung {

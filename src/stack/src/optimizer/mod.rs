@@ -5,12 +5,14 @@
 //! | `diary` | what each node has seen of faults, starts, work and clients |
 //! | `trigger` | when the leader plans, and with how much CPU time |
 //! | `inquiry` | collects the diaries for a plan |
+//! | `probation` | when the installed settings get a trial, and whether they stay |
 //!
 //! The planner is outside the stack, and is not trusted: its response is cut to one step for each
 //! parameter, and is then a push like any other.
 
 mod diary;
 mod inquiry;
+mod probation;
 mod trigger;
 
 use hms_machine::Duration;
@@ -18,6 +20,7 @@ use hms_machine::change::Proposal;
 
 pub(crate) use diary::Diary;
 pub(crate) use inquiry::Inquiry;
+pub(crate) use probation::{Doubt, Probation, Verdict, is_higher};
 pub(crate) use trigger::{CpuBudget, Occasion, Trigger};
 
 use crate::is_read_at_boot;

@@ -196,6 +196,11 @@ impl Trigger {
         self.failing = if has_failed { self.failing + 1 } else { 0 };
     }
 
+    /// Whether an anomaly has started the last plan.
+    pub(crate) fn was_anomaly(&self) -> bool {
+        self.was_anomaly
+    }
+
     /// A plan has changed nothing.
     pub(crate) fn kept(&mut self, progress: Progress, now: Instant) {
         self.cpu_needed = Duration::ZERO;

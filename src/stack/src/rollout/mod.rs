@@ -23,6 +23,6 @@ pub(crate) use controller::Controller;
 pub(crate) use fleet::Fleet;
 pub use message::{RolloutMessage, Status};
 pub(crate) use restarts::{RestartStep, Restarts};
-pub(crate) use store::{MARK, Store};
+pub(crate) use store::{Edits, MARK, Store};
 
 pub use crate::rollout_parameters::RolloutConfiguration;

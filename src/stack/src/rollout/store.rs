@@ -1,10 +1,12 @@
 //! What the voters agree on about the configuration: the documents, and which node is to have
 //! which.
 
+use std::collections::BTreeMap;
+
 use hms_machine::change::{ChangeId, Document, Losses, Objection, RELEASE, Setting};
 use hms_machine::sorted::SortedMap;
 use hms_machine::{Instant, NodeId};
-use hms_rollout::{Note, Revision, Version, Wave};
+use hms_rollout::{Difference, Note, Revision, Version, Wave};
 use serde::{Deserialize, Serialize};
 
 /// An encoded store begins with this.
@@ -24,6 +26,31 @@ pub(crate) struct Store {
     pub(crate) restarts: SortedMap<NodeId, u64>,
     /// The latest change.
     pub(crate) latest: Option<Latest>,
+    pub(crate) learned: Learned,
+}
+
+/// Values by name; `None` leaves a setting as it was installed.
+pub(crate) type Edits = BTreeMap<String, Option<Setting>>;
+
+/// What the optimizer has set in the stable version. It outlasts leaders, and the history.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Learned {
+    /// The values that it has replaced: those of the installation, or of an operator.
+    pub(crate) replaced: Edits,
+    /// The share of lasting errors that its twin expects.
+    pub(crate) promised: f64,
+}
+
+impl Learned {
+    /// A change has stayed. A value that an operator sets is no longer a learned one.
+    pub(crate) fn follow(&mut self, change: ChangeId, differences: Vec<Difference>) {
+        for Difference { name, before, after } in differences {
+            let replaced = self.replaced.remove(&name).unwrap_or(before);
+            if change >= ChangeId::OPTIMIZER && replaced != after {
+                self.replaced.insert(name, replaced);
+            }
+        }
+    }
 }
 
 /// What a new leader has to know of a change.
@@ -62,6 +89,7 @@ impl Default for Store {
             versions: SortedMap::new(),
             restarts: SortedMap::new(),
             latest: None,
+            learned: Learned::default(),
         }
     }
 }
@@ -85,7 +113,14 @@ impl Store {
     }
 
     pub(crate) fn document_of(&self, node: NodeId) -> &Document {
-        let version = self.version_of(node);
+        self.document(self.version_of(node))
+    }
+
+    pub(crate) fn document_of_stable(&self) -> &Document {
+        self.document(self.stable)
+    }
+
+    fn document(&self, version: Version) -> &Document {
         &self
             .revisions
             .iter()
@@ -114,6 +149,24 @@ impl Store {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_first_value_that_the_optimizer_replaced_is_kept_until_an_operator_sets_another() {
+        let step = |name: &str, before: Option<i64>, after: i64| {
+            let (before, after) = (before.map(Setting::Integer), Some(Setting::Integer(after)));
+            vec![Difference { name: name.to_owned(), before, after }]
+        };
+        let mut learned = Learned::default();
+        learned.follow(ChangeId::OPTIMIZER, step("a", None, 2));
+        learned.follow(ChangeId::OPTIMIZER, step("a", Some(2), 3));
+        learned.follow(ChangeId::OPTIMIZER, step("b", Some(7), 8));
+        let both = [("a".to_owned(), None), ("b".to_owned(), Some(Setting::Integer(7)))];
+        assert_eq!(learned.replaced, both.into());
+
+        learned.follow(ChangeId(1), step("a", Some(3), 4));
+        learned.follow(ChangeId::OPTIMIZER, step("b", Some(8), 7));
+        assert_eq!(learned.replaced, Edits::new());
+    }
 
     #[test]
     fn a_store_is_read_back_unless_it_is_cut_off_or_lacks_a_version_in_use() {

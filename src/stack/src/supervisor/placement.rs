@@ -35,8 +35,8 @@ parameters! {
             "If no other node has taken a replica after this time, its old node chooses another \
              recovery action.";
         settle: Duration = duration(ms(1), hours(1), secs(5)),
-            "A replica that was moved is not moved again for this long. Shorter: faster recovery \
-             if the new node fails too, more moves to and fro.";
+            "A replica that was moved is not moved again for this long, unless it is back on its own \
+             host. Shorter: faster recovery if the new node fails too, more moves to and fro.";
         hand_over: bool = switch(true),
             "A working replica that is moved keeps working until it is ready on its new node, for \
              at most `give_up` if that node cannot be reached; off: it is stopped at once.";

@@ -57,8 +57,10 @@ impl FromStr for Filter {
 /// The column of a test for missing values, and whether those are wanted.
 fn null_test(text: &str) -> Option<(&str, bool)> {
     let text = Some(text.trim()).filter(|text| !text.contains(SIGNS))?;
-    let missing = text.strip_suffix(" is null").map(|column| (column.trim(), true));
-    missing.or_else(|| Some((text.strip_suffix(" is not null")?.trim(), false)))
+    let lower = text.to_ascii_lowercase();
+    let before = |test: &str| Some(text[..lower.strip_suffix(test)?.len()].trim());
+    let missing = before(" is null").map(|column| (column, true));
+    missing.or_else(|| Some((before(" is not null")?, false)))
 }
 
 impl Filter {

@@ -115,6 +115,8 @@ pub(super) fn validation() -> Row {
         seeds_needed: None,
         blocked: None,
         lower_bound: None,
+        left_out: None,
+        is_replaced: false,
         missed_seeds: Vec::new(),
     }
 }

@@ -28,7 +28,16 @@ pub(super) struct Names {
     pub(super) label: &'static str,
 }
 
-/// The criterion of the time to mitigate repairable faults.
+/// The criteria that other modules name.
+pub(super) const DETECTIONS: &str = "time from the first effect of a fault to its detection, p99";
+pub(super) const STOPS: &str = "the same where something stops, is cut off or refuses, p99";
+pub(super) const VISIBLE_STOPS: &str = "time to detect crashes, partitions and refusals, except of replicas that are down already, p99";
+pub(super) const UNBLOCKED: &str =
+    "time to mitigate repairable faults where recovery is not blocked, p95";
+pub(super) const FIRST_ATTEMPTS: [&str; 2] = [
+    "faults healed at the first attempt",
+    "the same of crash, pause, slow, leak, disk and zone faults",
+];
 pub(super) const REPAIRABLE: &str =
     "the same after crash, pause, slow, leak, disk and zone faults, p95";
 
@@ -50,7 +59,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     Figure {
         id: "HM-S1",
         set_by: SetBy::Design,
-        criterion: "time from the first effect of a fault to its detection, p99",
+        criterion: DETECTIONS,
         label: "time to detect, p99",
         objective: Some(ObjectiveKind::DetectionP99),
         target: Target::Below(1.0),
@@ -60,7 +69,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     Figure {
         id: "HM-S1",
         set_by: SetBy::Hms,
-        criterion: "the same where something stops, is cut off or refuses, p99",
+        criterion: STOPS,
         label: "time to detect crashes, partitions and refusals, p99",
         objective: None,
         target: Target::Below(1.0),
@@ -70,8 +79,8 @@ pub(super) static FIGURES: [Figure; 23] = [
     Figure {
         id: "HM-S1",
         set_by: SetBy::Hms,
-        criterion: "time to detect crashes, partitions and refusals, except of replicas that are down already, p99",
-        label: "time to detect crashes, partitions and refusals, except of replicas that are down already, p99",
+        criterion: VISIBLE_STOPS,
+        label: "time to detect crashes, partitions and refusals, p99",
         objective: None,
         target: Target::Below(1.0),
         unit: " s",
@@ -140,8 +149,8 @@ pub(super) static FIGURES: [Figure; 23] = [
     Figure {
         id: "AS-S1",
         set_by: SetBy::Hms,
-        criterion: "time to mitigate repairable faults where recovery is not blocked, p95",
-        label: "time to mitigate repairable faults where recovery is not blocked, p95",
+        criterion: UNBLOCKED,
+        label: "time to mitigate repairable faults (crash, pause, slow, leak, disk, zone), p95",
         objective: None,
         target: Target::Below(MITIGATE_WITHIN),
         unit: " s",
@@ -170,7 +179,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     Figure {
         id: "AS-S3",
         set_by: SetBy::Design,
-        criterion: "faults healed at the first attempt",
+        criterion: FIRST_ATTEMPTS[0],
         label: "failures repaired at the first attempt",
         objective: Some(ObjectiveKind::FirstAttempt),
         target: Target::AtLeast(0.95),
@@ -180,7 +189,7 @@ pub(super) static FIGURES: [Figure; 23] = [
     Figure {
         id: "AS-S3",
         set_by: SetBy::Hms,
-        criterion: "the same of crash, pause, slow, leak, disk and zone faults",
+        criterion: FIRST_ATTEMPTS[1],
         label: "first-attempt repairs of crash, pause, slow, leak, disk and zone faults",
         objective: None,
         target: Target::AtLeast(0.95),

@@ -7,9 +7,11 @@
 //! of queries and of plans depend on the machine. A figure counts as met or missed only if its
 //! whole interval does; a figure that no run could measure has no value and no verdict.
 
+mod adaptation;
 mod bound;
 mod changes;
 mod figures;
+mod left_out;
 mod optimization;
 mod reading;
 mod sample;
@@ -26,6 +28,7 @@ use hms_machine::Seed;
 use hms_scenario::model::Scenario;
 use hms_sim::kernel::RunError;
 use hms_trial::{Detail, ObjectiveKind, RestoreSummary};
+pub use left_out::LeftOut;
 use optimization::Optimized;
 use reading::Read;
 use sample::Sample;
@@ -127,6 +130,11 @@ pub struct Row {
     pub lower_bound: Option<LowerBound>,
     /// For a maximum or a target of 0: the seeds that miss it, in any of the scenarios.
     pub missed_seeds: Vec<u64>,
+    /// The cases in which no stack could have met it, where it has a rule for those.
+    pub left_out: Option<LeftOut>,
+    /// Whether a row with such a rule takes its place in tables and for the exit code.
+    #[serde(rename = "replaced")]
+    pub is_replaced: bool,
 }
 
 /// How often and how long recovery was blocked ([`hms_trial::Blockers`]).
@@ -303,6 +311,8 @@ fn own(scenario: &Scenario, runs: &[Sample], several: bool) -> Vec<Row> {
             label: Cow::Owned(format!("SLO: {name}")),
             blocked: None,
             lower_bound: None,
+            left_out: None,
+            is_replaced: false,
             missed_seeds: Vec::new(),
             criterion: Cow::Owned(name),
             target: target.text(unit),
@@ -337,7 +347,8 @@ fn all_figures() -> impl Iterator<Item = (u64, &'static Figure)> {
 
     // These get the last numbers and follow the other rows of their requirement, so that released
     // intervals and the first row of each id stay the same.
-    for added in [&UNDETECTED_HARM].into_iter().chain(&MAJORITIES) {
+    let later = MAJORITIES.iter().chain(&left_out::FIGURES).chain([&optimization::NEVER_ADAPTED]);
+    for added in [&UNDETECTED_HARM].into_iter().chain(later) {
         let number = figures.len() as u64;
         let last_of_kind = figures.iter().rposition(|(_, figure)| figure.id == added.id);
         figures.insert(last_of_kind.map_or(0, |last| last + 1), (number, added));
@@ -359,6 +370,8 @@ fn row(figure: &Figure, place: u64, samples: &[Sample], seeds: usize) -> Row {
             .then(|| LowerBound::new(samples, place))
             .flatten(),
         missed_seeds: figure.reading.missed_seeds(samples, figure.target),
+        left_out: left_out::of(figure, samples),
+        is_replaced: left_out::is_replaced(figure),
         target: figure.target.text(figure.unit),
         value,
         low: interval.map(|ends| ends.0),

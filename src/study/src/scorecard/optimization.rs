@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 use hms_machine::Machine;
 use hms_machine::change::{ChangeStep, Notice};
 use hms_sim::kernel::{Limits, RunError};
-use hms_trial::checkers::changes::Adaptation;
 use hms_trial::planner::{ByEvents, Meter, plan};
 use hms_trial::{ObjectiveKind, Outcome, Trial, stepping};
 
 use super::SetBy;
+use super::adaptation::{self, Adapted};
 use super::figures::Figure;
 use super::reading::Reading;
 use crate::verdict::Target;
@@ -61,13 +61,25 @@ pub(super) static FIGURES: [Figure; 5] = [
         id: "GA-S4",
         set_by: SetBy::Design,
         criterion: "with the optimizer: generations from new conditions to the last step, mean",
-        label: "optimizer: generations to adapt to new conditions, mean",
+        label: "optimizer: generations to adapt to a change of the faults, mean",
         objective: None,
         target: Target::AtMost(10.0),
         unit: "",
         reading: Reading::Mean(|run| run.optimized.adaptation),
     },
 ];
+
+/// A mean over many phases could hide one in which the stack stays worse off.
+pub(super) static NEVER_ADAPTED: Figure = Figure {
+    id: "GA-S4",
+    set_by: SetBy::Design,
+    criterion: "with the optimizer: changes of the faults to which it never adapts, per run",
+    label: "optimizer: changes of the faults to which it never adapts, per run",
+    objective: None,
+    target: Target::AtMost(0.0),
+    unit: "",
+    reading: Reading::Never(|run| run.optimized.never_adapted),
+};
 
 /// The contribution of one run to these figures; nothing unless the optimizer applies its plans.
 #[derive(Clone, Debug, Default)]
@@ -76,6 +88,7 @@ pub(super) struct Optimized {
     engine: Option<f64>,
     gain: Option<f64>,
     adaptation: Option<f64>,
+    never_adapted: Option<f64>,
 }
 
 impl Optimized {
@@ -92,21 +105,15 @@ impl Optimized {
         else {
             return Ok(Optimized::default());
         };
-        let mut fixed = trial.clone();
-        fixed.stack.optimizer.enabled = false;
-        let fixed = fixed.run_watched(&mut |_| watch())?;
+        let fixed = trial.without_optimizer().run_watched(&mut |_| watch())?;
         let losses = fixed
             .value(ObjectiveKind::ClientLoss)
             .filter(|loss| *loss > 0.0)
             .zip(outcome.value(ObjectiveKind::ClientLoss));
         let generations = f64::from(optimizer.generations);
-        // Conditions that needed no step would flatter the mean.
-        let later: Vec<&Adaptation> =
-            changes.adaptations.iter().skip(1).filter(|adaptation| adaptation.steps > 0).collect();
-        let plans: usize = later
-            .iter()
-            .map(|adaptation| adaptation.losses.len() - usize::from(adaptation.has_converged))
-            .sum();
+        let phases = adaptation::of(trial, outcome, &fixed);
+        let never = phases.iter().filter(|phase| matches!(phase, Adapted::Never(_))).count();
+        let took = phases.iter().map(|(Adapted::After(took) | Adapted::Never(took))| Some(*took));
         Ok(Optimized {
             convergence: changes
                 .adaptations
@@ -115,8 +122,8 @@ impl Optimized {
                 .reduce(f64::max),
             engine: engine_share(trial, outcome),
             gain: losses.map(|(fixed, optimized)| 1.0 - optimized / fixed),
-            adaptation: (!later.is_empty())
-                .then(|| plans as f64 * generations / later.len() as f64),
+            adaptation: hms_machine::statistics::mean(took),
+            never_adapted: (!phases.is_empty()).then_some(never as f64),
         })
     }
 }

@@ -1,11 +1,11 @@
 //! The contribution of one run to the figures.
 
 use hms_machine::{Component, Duration, Seed};
-use hms_scenario::model::Scenario;
+use hms_scenario::model::{FaultKind, Scenario};
 use hms_trial::checkers::cascades::Kind;
 use hms_trial::checkers::changes::Changes;
 use hms_trial::checkers::consensus::Consensus;
-use hms_trial::{Blockers, Incident, Outcome, Restoration};
+use hms_trial::{Blockers, Incident, Outcome, Recovery, Restoration};
 
 use super::optimization::Optimized;
 use super::whole::StackSample;
@@ -30,6 +30,8 @@ pub(super) struct Sample {
     /// The same without the faults of replicas that had no process
     /// ([`Incident::finds_no_process`]).
     pub(super) visible_stops: Vec<f64>,
+    /// The times of `detections` without those faults.
+    pub(super) visible_faults: Vec<f64>,
     /// See [`Trial::has_undetected_harm`](hms_trial::Trial::has_undetected_harm).
     pub(super) has_undetected_harm: Option<bool>,
     /// Seconds from detection until the success rate of callers was back to normal
@@ -63,6 +65,10 @@ pub(super) struct Sample {
     /// recovered at the first attempt.
     pub(super) healed_failures: f64,
     pub(super) healed_at_once: f64,
+    /// The failures without those whose first attempt met a fault that strikes each new process too,
+    /// and those of them that it repaired.
+    pub(super) curable: f64,
+    pub(super) curable_at_once: f64,
     pub(super) cascades: f64,
     pub(super) spread: f64,
     pub(super) reaction: Option<f64>,
@@ -107,6 +113,8 @@ impl Sample {
         failures_healed.dedup();
         let spread = |kind: &Kind| matches!(kind, Kind::Spread(_) | Kind::Metastable);
         let failures = findings.recoveries.failures as f64;
+        let curable =
+            || findings.recoveries.firsts.iter().filter(|first| !is_doomed(first, outcome));
         Sample {
             seed: seed.0,
             seconds: run.duration.as_secs_f64(),
@@ -118,6 +126,7 @@ impl Sample {
                 |incident| incident.promise.detected && !incident.finds_no_process,
                 &noticed,
             ),
+            visible_faults: seconds(|incident| !incident.finds_no_process, &noticed),
             has_undetected_harm: None,
             recoveries: seconds(|_| true, &recovery),
             healed: seconds(|incident| incident.promise.healed, &recovery),
@@ -152,6 +161,8 @@ impl Sample {
             healed_failures: failures_healed.len() as f64,
             healed_at_once: failures_healed.iter().filter(|(_, _, succeeded)| *succeeded).count()
                 as f64,
+            curable: curable().count() as f64,
+            curable_at_once: curable().filter(|first| first.succeeded()).count() as f64,
             cascades: findings.cascades.len() as f64,
             spread: findings.cascades.iter().filter(|cascade| spread(&cascade.kind)).count() as f64,
             reaction: findings.breakers.reaction_max,
@@ -161,4 +172,18 @@ impl Sample {
             slos: outcome.slos.clone(),
         }
     }
+}
+
+/// Whether an action began under a fault that goes with its replica to every process and host.
+fn is_doomed(action: &Recovery, outcome: &Outcome) -> bool {
+    let dooms = |incident: &Incident| {
+        let kind = &outcome.schedule.get(incident.fault).kind;
+        matches!(
+            kind,
+            FaultKind::CrashLoop { .. } | FaultKind::ReplicaDown | FaultKind::Outage { .. }
+        ) && incident.affected.contains(&action.agent)
+            && incident.start <= action.start
+            && incident.end.is_none_or(|end| action.start < end)
+    };
+    outcome.incidents.iter().any(dooms)
 }

@@ -58,6 +58,8 @@ pub(super) fn rows(stack: &Configuration) -> Vec<Row> {
             seeds_needed: None,
             blocked: None,
             lower_bound: None,
+            left_out: None,
+            is_replaced: false,
             missed_seeds: Vec::new(),
         }
     };

@@ -3,7 +3,7 @@
 //! Seeds are run in rounds, each of which doubles their number, until all verdicts of a scenario
 //! are decided. Every look at the verdicts is a chance of a wrong one, so there are few looks.
 //!
-//! Do not rank stacks by the time to detect without replicas that are down already: one that leaves
+//! Do not rank stacks by the time to detect: one that leaves
 //! replicas down for longer has more faults excluded. The time to mitigate covers only faults with
 //! an outage, so additional brief outages lower it. `random-pushes` runs for six minutes after its
 //! faults end, does not count how long changes wait, and has no push that harms only ingresses.
@@ -69,7 +69,8 @@ impl Part {
 
     /// Whether more seeds are needed. A figure that many runs could not measure is given up.
     fn is_open(self, samples: &[Sample]) -> bool {
-        let is_undecided = |row: &Row| row.value.is_some() && row.pass.is_none();
+        let is_undecided =
+            |row: &Row| row.value.is_some() && row.pass.is_none() && !row.is_replaced;
         samples.len() < SEEDS_MIN || self.rows(samples).iter().any(is_undecided)
     }
 }
@@ -133,7 +134,10 @@ mod tests {
     #[test]
     fn a_part_is_open_until_it_has_enough_seeds_and_no_inconclusive_row() {
         let runs = |count, failures| {
-            vec![Sample { failures, at_once: failures, ..Sample::default() }; count]
+            vec![
+                Sample { curable: failures, curable_at_once: failures, ..Sample::default() };
+                count
+            ]
         };
         assert!(Part::Healing.is_open(&runs(4, 100.0)));
         assert!(Part::Healing.is_open(&runs(8, 2.0)), "16 of 16 do not show 95 %");

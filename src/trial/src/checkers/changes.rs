@@ -70,7 +70,7 @@ pub struct Change {
 pub struct Adaptation {
     /// When the conditions were noticed.
     pub at: Instant,
-    /// The share that clients lost before each plan: the learning curve.
+    /// The share that clients lost in the window before each plan.
     pub losses: Vec<f64>,
     /// Plans that led to a change which stayed.
     pub steps: u32,
@@ -125,6 +125,12 @@ impl Change {
         let stays_bad = self.flaw.is_some() && self.is_caught() == Some(false);
         let end = if stays_bad { None } else { self.end() };
         Some(committed..end.unwrap_or(Instant::MAX))
+    }
+
+    /// Whether it may stop replicas at this time. Those of a baseline restart before any node has it.
+    pub(crate) fn may_stop_replicas_at(&self, at: Instant) -> bool {
+        let has_begun = self.step(ChangeStep::Committed).is_some_and(|(since, _)| since <= at);
+        self.acts_at(at) || has_begun && self.end().is_none_or(|end| at <= end)
     }
 
     /// Whether it, or its after-effects, may affect the cluster at this time.
@@ -374,14 +380,16 @@ fn adaptations(history: &[Change], notices: &[NoticeRow]) -> Vec<Adaptation> {
     let mut all: Vec<Adaptation> = Vec::new();
     for row in notices {
         let Notice::Plan(request) = &row.notice else { continue };
+
+        // A plan without an answer says nothing about the settings.
+        let is_answered = |change: &&Change| change.id == request.change && change.steps.len() > 1;
+        let Some(change) = history.iter().find(is_answered) else { continue };
+
         // Conditions that change again before the optimizer has converged prolong the adaptation.
         if request.is_first && all.last().is_none_or(|last| last.has_converged) {
             all.push(Adaptation { at: row.at, ..Adaptation::default() });
         }
         let Some(last) = all.last_mut() else { continue };
-        let Some(change) = history.iter().find(|change| change.id == request.change) else {
-            continue;
-        };
         last.losses.push(request.conditions.client_loss);
         last.has_converged = change.step(ChangeStep::Kept).is_some();
         if let Some(finished) = change.step(ChangeStep::Finished) {

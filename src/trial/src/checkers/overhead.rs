@@ -8,7 +8,7 @@ use hms_sim::world::{Recorder, Totals};
 /// Shares of the capacity and of the traffic of the cluster, over the whole run.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Overhead {
-    /// CPU time of the stack / CPU time of the hosts (cores x time).
+    /// CPU time of the stack, with that of its plans / CPU time of the hosts (cores x time).
     pub cpu: Option<f64>,
     /// Bytes of the stack's messages / bytes of all messages.
     pub bytes: Option<f64>,
@@ -37,7 +37,7 @@ pub(crate) fn check(scenario: &Scenario, spent: &Totals, recorder: &Recorder) ->
         bytes: ratio(spent.stack_bytes_by[component.index()] as f64, bytes),
     };
     Overhead {
-        cpu: ratio(spent.stack_cpu.as_secs_f64(), capacity),
+        cpu: ratio((spent.stack_cpu + recorder.planning_cpu).as_secs_f64(), capacity),
         bytes: ratio(spent.stack_bytes as f64, bytes),
         by_component: Component::ALL.map(share),
         metrics: (!recorder.metrics_cpu.is_zero()).then(|| Shares {

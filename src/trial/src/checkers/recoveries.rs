@@ -39,6 +39,8 @@ pub struct Recoveries {
     pub failures: usize,
     /// Failures recovered at the first attempt / failures.
     pub first_attempt: Option<f64>,
+    /// The first action against each failure.
+    pub firsts: Vec<Recovery>,
 }
 
 /// Reads the figures off the actions. One that the end of the run left undecided counts as not
@@ -54,6 +56,7 @@ pub(crate) fn check(all: &[Recovery]) -> Recoveries {
         verified: ratio(succeeded as f64, all.len() as f64),
         failures: first().count(),
         first_attempt: ratio(at_once as f64, first().count() as f64),
+        firsts: first().copied().collect(),
     }
 }
 

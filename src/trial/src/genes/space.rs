@@ -317,6 +317,11 @@ impl Space {
         BTreeSet::from_iter(limits.map(within).filter(|group| group != calls)).into_iter()
     }
 
+    /// Whether a gene concerns every call of the scenario.
+    pub(crate) fn has_all_calls(&self, gene: &Gene) -> bool {
+        gene.calls.len() == self.calls.len()
+    }
+
     /// The position of the service that a call goes to.
     pub(super) fn callee(&self, call: usize) -> usize {
         self.calls[call].to
@@ -469,22 +474,24 @@ impl Space {
         one.keys().chain(other.keys()).filter(differs).all(|gene| has_no_effect(&self.genes[*gene]))
     }
 
+    /// The value that a stack has in the places of a gene; `None` if they differ, or it has none.
+    pub fn value_of(&self, gene: &Gene, stack: &Configuration) -> Option<Value> {
+        let on_calls =
+            gene.calls.iter().map(|at| self.value_on(stack, &self.calls[*at], gene.setting));
+        let values: Vec<Option<Value>> = match &gene.scope {
+            None => vec![value_of(stack, gene.setting.name)],
+            Some(_) if !gene.calls.is_empty() => on_calls.collect(),
+            Some(_) => {
+                gene.parts.iter().map(|part| self.value_in(stack, part, gene.setting)).collect()
+            }
+        };
+        values[0].filter(|_| values.iter().all(|value| *value == values[0]))
+    }
+
     /// The valid changes by which the baseline gets the values of another stack, as far as the genes
     /// offer them.
     pub fn changes_towards(&self, stack: &Configuration) -> Changes {
-        let value_of_gene = |gene: &Gene| {
-            let on_calls =
-                gene.calls.iter().map(|at| self.value_on(stack, &self.calls[*at], gene.setting));
-            let values: Vec<Option<Value>> = match &gene.scope {
-                None => vec![value_of(stack, gene.setting.name)],
-                Some(_) if !gene.calls.is_empty() => on_calls.collect(),
-                Some(_) => {
-                    gene.parts.iter().map(|part| self.value_in(stack, part, gene.setting)).collect()
-                }
-            };
-            let common = values[0].filter(|_| values.iter().all(|value| *value == values[0]))?;
-            gene.position_of(common)
-        };
+        let value_of_gene = |gene: &Gene| gene.position_of(self.value_of(gene, stack)?);
         self.valid_part(
             &Dial::all(self).iter().flat_map(|dial| dial.cover(value_of_gene)).collect(),
         )

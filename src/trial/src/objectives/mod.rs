@@ -333,7 +333,7 @@ definitions! {
     Restarts = "restarts", Count, MINIMISE, Never, Unscaled,
         "Recovery actions begun on replicas, including orders that were withdrawn.";
     OverheadCpu = "overhead_cpu", Ratio, MINIMISE, Never, Unscaled,
-        "CPU time of the stack / CPU time of the hosts (cores x time), whole run.";
+        "CPU time of the stack, with that of its plans / CPU time of the hosts (cores x time), whole run.";
     OverheadBytes = "overhead_bytes", Ratio, MINIMISE, Never, Unscaled,
         loophole "sending more attempts" => AttemptsPerRequest,
         "Bytes of the stack's messages / bytes of all messages, whole run.";

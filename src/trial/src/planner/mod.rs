@@ -3,14 +3,16 @@
 //! 1. `history` chooses what to replay of all that the nodes have seen.
 //! 2. The `twin` has to reproduce what clients lost in that time, or nothing is proposed.
 //! 3. The genetic algorithm of `hms evolve` searches the `genes` on one seed of the twin.
-//! 4. The winner is proposed if it also wins on seeds that the search has not seen.
+//! 4. The winner is proposed if it also wins on seeds that the search has not seen, and passes the `gate`.
 //!
 //! The twin has only open loads, and only the error rate is optimized.
 
+mod gate;
 mod genes;
 mod history;
 mod twin;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use hms_evolve::Rng;
@@ -25,6 +27,7 @@ use hms_machine::{Duration, Seed};
 use hms_scenario::model::Scenario;
 use hms_stack::{Configuration, document};
 
+use gate::Gate;
 use genes::Genes;
 use history::History;
 use twin::{Replay, Twin};
@@ -43,8 +46,10 @@ const HELD_OUT: [u64; 2] = [4, 8];
 const T_MIN: f64 = 3.0;
 /// The runs that are kept back for the confirmation: the fewest, and one more pair.
 const RUNS_TO_CONFIRM: u64 = 2 * (HELD_OUT[0] + 1);
-/// The same with those that prune the winner.
-const RUNS_AFTER_SEARCH: u64 = RUNS_TO_CONFIRM + 5;
+/// The same for pruning the winner.
+const RUNS_TO_PRUNE: u64 = 5;
+/// The simulated time that is kept back for the gate: that of about twenty counter-cases.
+const TIME_FOR_GATE: Duration = Duration::from_secs(500);
 
 /// Measures the CPU time of a plan.
 pub trait Meter {
@@ -100,15 +105,21 @@ pub fn plan(
     };
 
     let horizon = present.optimizer.horizon;
+    let twin = Twin::new(scenario, request, &briefing.evidence, &history, horizon);
+    let deployment =
+        Scenario { faults: Vec::new(), swarm: None, episodes: None, ..scenario.clone() };
     let mut planner = Planner {
-        twin: Twin::new(scenario, request, &briefing.evidence, &history, horizon),
+        twin,
         present: &present,
-        genes: Genes::new(scenario, &present, installed, &history.faults),
+        installed,
+        genes: Genes::new(&Arc::new(deployment), &present, installed, &history.faults),
         briefing,
         seed,
         meter,
         events: 0,
-        runs: 0,
+        has_run_out: false,
+        configurations: BTreeMap::new(),
+        known: BTreeMap::new(),
     };
     let (progress, finding) = planner.work(&history, &mut plan.proposal);
     let reason = history.describe(scenario) + &finding;
@@ -119,13 +130,18 @@ pub fn plan(
 struct Planner<'a> {
     twin: Twin,
     present: &'a Configuration,
+    installed: &'a Configuration,
     genes: Genes<'a>,
     briefing: &'a Briefing,
     seed: Seed,
     meter: &'a mut dyn Meter,
-    /// The events and the runs of the twin so far.
+    /// The events of the twin so far.
     events: u64,
-    runs: u64,
+    /// Whether the budget has ended a run.
+    has_run_out: bool,
+    configurations: BTreeMap<ChangeList, Arc<Configuration>>,
+    /// The runs of candidates, by seed.
+    known: BTreeMap<(ChangeList, u64), Replay>,
 }
 
 impl Planner<'_> {
@@ -146,9 +162,10 @@ impl Planner<'_> {
                     "; the twin exceeds the limits of a run".to_owned(),
                 );
             }
-            return lacks_time(self.briefing.budget.saturating_mul(RUNS_AFTER_SEARCH));
+            return lacks_time(self.briefing.budget.saturating_mul(self.runs_after_search()));
         };
         if misfit(baseline.until_now, seen) > FIDELITY && !self.do_longer_waits_explain(history) {
+            proposal.before = baseline.until_now;
             let [twin, clients] = [baseline.until_now, seen].map(|one| percent(one.share(), 1));
             return (
                 Progress::Unexplained,
@@ -159,53 +176,89 @@ impl Planner<'_> {
         // Two generations let the best mutants meet, and be improved.
         let optimizer = self.present.optimizer;
         let mutants = u64::from(optimizer.mutants() * optimizer.generations.min(2));
-        let runs = mutants + CROSSOVERS as u64 + RUNS_AFTER_SEARCH;
-        if !self.can_afford(runs) {
-            return lacks_time((self.cpu() / self.runs).saturating_mul(runs + runs / 4));
+        let runs = mutants + CROSSOVERS as u64 + self.runs_after_search();
+        if !self.can_afford(runs, &baseline) {
+            return lacks_time(self.cost(runs + runs / 4, &baseline));
         }
 
         (proposal.before, proposal.after) = (baseline.losses, baseline.losses);
-        let winner = self.search(baseline);
-        if let Some(confirmed) = self.prune(winner).and_then(|lean| self.confirm(&lean, proposal)) {
-            *proposal = confirmed;
+        let winner = self.search(&baseline);
+        let mut gate = Gate::new(&self.twin);
+        let confirmed = (self.prune(winner))
+            .filter(|lean| self.is_promising(lean))
+            .and_then(|lean| gate.soften(self, &lean))
+            .and_then(|safe| self.confirm(&safe, proposal));
+        match confirmed {
+            Some(confirmed) => *proposal = confirmed,
+            None if self.has_run_out => return lacks_time(self.briefing.budget.mul_f64(1.25)),
+            None => {}
         }
-        (Progress::Searched, String::new())
+        (Progress::Searched, gate.remark)
+    }
+
+    /// The runs that the search leaves to the later steps.
+    fn runs_after_search(&self) -> u64 {
+        RUNS_TO_PRUNE
+            + RUNS_TO_CONFIRM
+            + TIME_FOR_GATE.as_nanos().div_ceil(self.twin.length().as_nanos())
     }
 
     fn cpu(&self) -> Duration {
         self.meter.cpu(self.events)
     }
 
-    fn can_afford(&self, runs: u64) -> bool {
-        (self.cpu() / self.runs.max(1)).saturating_mul(self.runs + runs) <= self.briefing.budget
+    /// The CPU time of so many runs like this one.
+    fn cost(&self, runs: u64, like: &Replay) -> Duration {
+        self.cpu().mul_f64((runs * like.events) as f64 / self.events.max(1) as f64)
+    }
+
+    fn can_afford(&self, runs: u64, like: &Replay) -> bool {
+        self.cpu() + self.cost(runs, like) <= self.briefing.budget
     }
 
     /// Runs a candidate on one of the twin's seeds; `None` if the budget has run out.
     fn run(&mut self, changes: &ChangeList, seed: u64) -> Option<Replay> {
-        self.run_configuration(&self.genes.apply(changes), seed)
+        let key = (changes.clone(), seed);
+        if !self.known.contains_key(&key) {
+            let candidate = self.configuration(changes);
+            let replay = self.run_on(None, &candidate, seed)?;
+            self.known.insert(key.clone(), replay);
+        }
+        self.known.get(&key).cloned()
     }
 
-    fn run_configuration(&mut self, candidate: &Configuration, seed: u64) -> Option<Replay> {
+    fn configuration(&mut self, changes: &ChangeList) -> Arc<Configuration> {
+        let known = self.configurations.entry(changes.clone());
+        Arc::clone(known.or_insert_with(|| Arc::new(self.genes.apply(changes))))
+    }
+
+    /// Runs a configuration on the twin, or on an `other` one.
+    fn run_on(
+        &mut self,
+        other: Option<&Twin>,
+        candidate: &Configuration,
+        seed: u64,
+    ) -> Option<Replay> {
         let seed = self.seed.derive("twin", seed);
         self.meter.mark(true);
         let is_spent = &mut |events| self.meter.cpu(self.events + events) >= self.briefing.budget;
-        let (events, replay) = self.twin.run(candidate, seed, is_spent);
+        let (events, replay) = other.unwrap_or(&self.twin).run(candidate, seed, is_spent);
         self.meter.mark(false);
         self.events += events;
-        self.runs += 1;
+        self.has_run_out |= replay.is_none() && self.meter.cpu(self.events) >= self.briefing.budget;
         replay
     }
 
     /// Runs the present configuration. The twin keeps the measured service times if they bring it
     /// closer to what clients have `seen`: they include waits for a core, which it has by itself.
     fn calibrate(&mut self, seen: Losses) -> Option<Replay> {
-        let stated = self.run(&ChangeList::new(), 0)?;
+        let stated = self.run_on(None, self.present, 0)?;
         let Some(other) = self.twin.with_measured_work(&self.briefing.evidence) else {
             return Some(stated);
         };
 
         let first = std::mem::replace(&mut self.twin, other);
-        let measured = self.run(&ChangeList::new(), 0)?;
+        let measured = self.run_on(None, self.present, 0)?;
         if misfit(measured.until_now, seen) < misfit(stated.until_now, seen) {
             return Some(measured);
         }
@@ -224,33 +277,40 @@ impl Planner<'_> {
         }
         let mut patient = self.present.clone();
         patient.supervisor.start_patience = 1.0;
-        let replay = self.run_configuration(&patient, 0);
+        let replay = self.run_on(None, &patient, 0);
         replay.is_some_and(|replay| misfit(replay.until_now, history.seen) <= FIDELITY)
     }
 
     /// The best candidate on the first seed.
-    fn search(&mut self, baseline: Replay) -> ChangeList {
+    fn search(&mut self, baseline: &Replay) -> ChangeList {
         let optimizer = self.present.optimizer;
         let rng = Rng::new(self.seed.derive("variation", 0), 0);
         let mut algorithm =
             OptimalMixing::new(self.genes.clone(), optimizer.mutants() as usize, CROSSOVERS, rng);
         let installed = self.genes.as_installed();
-        if !installed.is_empty() && self.genes.apply(&installed).conflicts().is_empty() {
+        if !installed.is_empty() && self.genes.space.is_valid(&installed) {
             algorithm.queue(installed);
         }
 
+        // Quicker heartbeats, for example, make each run of the winner cost several times as much.
+        let (mut leader, mut least) = (baseline.clone(), f64::INFINITY);
         while algorithm.generation() < u64::from(optimizer.generations)
-            && self.can_afford(RUNS_AFTER_SEARCH + 1)
+            && self.can_afford(self.runs_after_search() + 1, &leader)
         {
             let Some(asked) = algorithm.ask() else { continue };
             let (id, changes) = (asked.id, asked.genome.clone());
-            let replay = if changes.is_empty() { Some(baseline) } else { self.run(&changes, 0) };
+            let replay =
+                if changes.is_empty() { Some(baseline.clone()) } else { self.run(&changes, 0) };
 
             // No saving is worth writes that are executed twice.
             let safe = replay.filter(|replay| replay.duplicate_writes <= baseline.duplicate_writes);
             let price = PRICE * self.genes.differing(&changes, &ChangeList::new()).len() as f64;
-            let loss = |replay: Replay| replay.losses.share() + price * baseline.losses.share();
-            algorithm.tell(id, Measured::feasible(&[safe.map_or(f64::NAN, loss)]));
+            let loss = |replay: &Replay| replay.losses.share() + price * baseline.losses.share();
+            let loss = safe.as_ref().map_or(f64::NAN, loss);
+            algorithm.tell(id, Measured::feasible(&[loss]));
+            if let Some(replay) = safe.filter(|_| loss < least) {
+                (leader, least) = (replay, loss);
+            }
         }
         algorithm.population().genomes.first().cloned().unwrap_or_default()
     }
@@ -262,14 +322,15 @@ impl Planner<'_> {
             return Some(winner).filter(|winner| !winner.is_empty());
         }
 
-        let mut loss = self.run(&winner, 1)?.losses.share();
+        let whole = self.run(&winner, 1)?;
+        let mut loss = whole.losses.share();
         for remedy in remedies {
-            if !self.can_afford(RUNS_TO_CONFIRM + 1) {
+            if !self.can_afford(self.runs_after_search() - RUNS_TO_PRUNE + 1, &whole) {
                 break;
             }
             let mut rest = winner.clone();
             rest.retain(|gene, _| self.genes.remedy_of(*gene) != remedy);
-            if rest.is_empty() || !self.genes.apply(&rest).conflicts().is_empty() {
+            if rest.is_empty() || !self.genes.space.is_valid(&rest) {
                 continue;
             }
             let without = self.run(&rest, 1)?.losses.share();
@@ -280,10 +341,27 @@ impl Planner<'_> {
         Some(winner)
     }
 
+    /// Whether a candidate is worth its further changes on the first seed; `None` if the budget runs out.
+    fn saves(&mut self, more: &ChangeList, fewer: &ChangeList) -> Option<bool> {
+        let (with, without) = (self.run(more, 0)?.losses, self.run(fewer, 0)?.losses);
+        Some((1.0 + PRICE) * with.share() < without.share())
+    }
+
+    /// Whether a winner is worth the gate: it saves half of a step's gain on the first held-out seeds.
+    fn is_promising(&mut self, winner: &ChangeList) -> bool {
+        let mut share = |changes: &ChangeList| {
+            let losses = [2, 3].map(|seed| Some(self.run(changes, seed)?.losses));
+            Some(losses.into_iter().sum::<Option<Losses>>()?.share())
+        };
+        share(winner).zip(share(&ChangeList::new())).is_some_and(|(after, before)| {
+            after <= (1.0 - self.present.optimizer.gain / 2.0) * before
+        })
+    }
+
     /// The proposal of a winner, if it clearly beats the present configuration on held-out seeds.
     fn confirm(&mut self, winner: &ChangeList, blank: &Proposal) -> Option<Proposal> {
         let optimizer = self.present.optimizer;
-        let set = document::difference(self.present, &self.genes.apply(winner));
+        let set = Some(self.genes.document(winner)).filter(|set| !set.is_empty())?;
         let (before, after) = Default::default();
         let mut proposal = Proposal { change: blank.change, set, before, after };
 

@@ -12,8 +12,8 @@ use hms_machine::sort::SharedSort;
 use hms_machine::statistics::{median, quantile};
 use hms_machine::{Distribution, Duration, Instant, NodeId, Ratio, Seed, ServiceId};
 use hms_scenario::model::{
-    Arrivals, Fault, FaultKind, LinkFault, Loss, Operation, RateStep, Scenario, Service, Start,
-    Target,
+    Arrivals, EpisodeKind, Fault, FaultKind, LinkFault, Loss, Operation, RateStep, Scenario,
+    Service, Start, Target,
 };
 use hms_sim::cluster::topology::Topology;
 use hms_sim::kernel::Limits;
@@ -21,7 +21,9 @@ use hms_sim::world::{Setup, World};
 use hms_stack::{Configuration, Node};
 
 use super::history::History;
-use crate::{ClusterSimulation, settings, stepping};
+use crate::judgement::Impact;
+use crate::stress::faults::{self, Budget, FaultGrid};
+use crate::{ClusterSimulation, Entry, entries, settings, stepping};
 
 /// The time before the replay, in which queues and estimates settle.
 const SETTLING: Duration = Duration::from_secs(6);
@@ -36,16 +38,23 @@ const STRETCH: f64 = 0.1;
 const NEIGHBORS: usize = 2;
 /// Service times within this factor of the stated ones are taken to be the same.
 const SAME_WORK: f64 = 1.5;
+/// The time over which errors under a counter-case are spread, of which the fault takes a third.
+const STRESSED: Duration = Duration::from_secs(45);
+/// Such a run ends this long after its fault and two starts of a replica.
+const AFTER_STRESS: Duration = Duration::from_secs(5);
 const CRASH: FaultKind = FaultKind::Crash { disk_lost: false };
 
 /// What came of one run.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Replay {
     /// What clients lost in all of it.
     pub(super) losses: Losses,
     /// The same up to the present.
     pub(super) until_now: Losses,
     pub(super) duplicate_writes: u64,
+    pub(super) events: u64,
+    /// What the users of each entry have met.
+    pub(super) impact: Impact,
 }
 
 /// A cluster under measured conditions.
@@ -138,6 +147,50 @@ impl Twin {
         (twin.scenario.services != self.scenario.services).then_some(twin)
     }
 
+    /// The simulated time of one run.
+    pub(super) fn length(&self) -> Duration {
+        self.scenario.run.duration
+    }
+
+    /// The cluster under its latest load and without any fault, and the faults of a stress test in it.
+    pub(super) fn for_stress_test(&self) -> (Twin, FaultGrid) {
+        let mut scenario = Scenario { faults: Vec::new(), ..self.scenario.clone() };
+        // The faults of a stress test begin some seconds after the warm-up.
+        (scenario.run.warmup, scenario.run.duration) = (Duration::ZERO, STRESSED);
+        for load in &mut scenario.loads {
+            if let Arrivals::Steps { steps } = &mut load.arrivals {
+                steps.drain(..steps.len() - 1);
+                steps[0].at = Instant::ZERO;
+            }
+        }
+
+        let shared = Arc::new(scenario.clone());
+        let grid = FaultGrid::new(Arc::clone(&shared), shared, Budget::within(&scenario));
+        let present = Instant::ZERO + scenario.run.duration;
+        (Twin { scenario, faults: Vec::new(), stalls: Vec::new(), present }, grid)
+    }
+
+    /// The same under one fault of that test, without the calm after its recovery.
+    pub(super) fn under(&self, grid: &FaultGrid, fault: faults::Fault) -> Twin {
+        let mut scenario = Scenario { faults: grid.resolved(fault), ..self.scenario.clone() };
+        let starts = scenario.services.iter().map(|service| service.startup.mean());
+        let start = Duration::from_nanos_f64(starts.fold(0.0, f64::max));
+        let is_of_host = fault.site.kind == EpisodeKind::HostDown;
+        let length = if is_of_host { grid.budget.duration } else { grid.duration(fault) };
+
+        let end = grid.start() + length + start.saturating_mul(2) + AFTER_STRESS;
+        scenario.run.duration = end.min(STRESSED);
+        Twin { present: Instant::ZERO + scenario.run.duration, scenario, ..self.clone() }
+    }
+
+    /// What a run of such a twin stands for in the whole time of a stress test.
+    pub(super) fn with_calm_rest(&self, replay: Replay) -> Arc<Impact> {
+        let share = self.length().as_secs_f64() / STRESSED.as_secs_f64();
+        let mut impact = replay.impact;
+        impact.entries.iter_mut().for_each(|entry| entry.error_rate *= share);
+        Arc::new(impact)
+    }
+
     /// Runs a configuration. Returns its events, and no replay if `should_stop`, which is told the
     /// events so far, has ended it.
     pub(super) fn run(
@@ -172,8 +225,13 @@ impl Twin {
 
         let loads = simulation.model.recorder.loads.iter();
         let duplicate_writes = loads.map(|load| load.duplicate_writes).sum();
-        let replay = |(until_now, losses)| Replay { losses, until_now, duplicate_writes };
-        (simulation.events(), losses.map(replay))
+        let entry = |service| Entry::of(&scenario, &simulation.model.recorder, service);
+        let entries = entries(&scenario).into_iter().map(entry).collect();
+        let impact = Impact { entries, ..Impact::default() };
+        let events = simulation.events();
+        let replay =
+            |(until_now, losses)| Replay { losses, until_now, duplicate_writes, events, impact };
+        (events, losses.map(replay))
     }
 
     /// The scenario with the faults as a seed varies them.

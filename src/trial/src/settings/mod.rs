@@ -24,9 +24,8 @@ use std::fmt::Write as _;
 use std::sync::{Arc, LazyLock};
 
 use hms_machine::ServiceId;
-use hms_machine::sorted::SortedSet;
 use hms_scenario::model::{Scenario, Service};
-use hms_stack::overrides::{CallNames, REPLICAS, Resolved, SCENARIO_SETTINGS};
+use hms_stack::overrides::{REPLICAS, Resolved, SCENARIO_SETTINGS};
 use hms_stack::{Configuration, Tunable, Value, document};
 
 use crate::literal::literal;
@@ -235,21 +234,6 @@ pub(crate) fn with_call_policies(scenario: &Scenario, stack: &Configuration) -> 
         calls::apply(scenario, stack, &mut changed);
     }
     changed
-}
-
-/// A scope for each caller and each service that it calls; or for each operation of that, if they
-/// differ in this setting.
-pub(crate) fn call_scopes(scenario: &Scenario, stack: &Configuration, name: &str) -> Vec<Scope> {
-    let all = calls::all(scenario);
-    let scope = |call: &calls::StatedCall<'_>| {
-        let CallNames { from, to, operation } = call.names;
-        let mut alike = all.iter().filter(|other| (other.names.from, other.names.to) == (from, to));
-        let differs =
-            alike.any(|other| other.effective(stack, name) != call.effective(stack, name));
-        let operation = (differs && !operation.is_empty()).then(|| operation.to_owned());
-        Scope::Calls { from: Some(from.to_owned()), to: Some(to.to_owned()), operation }
-    };
-    SortedSet::from_iter(all.iter().map(scope)).into_iter().collect()
 }
 
 /// The value of a parameter for the whole stack.

@@ -376,6 +376,13 @@ fn a_process_that_was_leaving_during_a_rollback_does_not_keep_the_bad_release() 
     assert!(all > 0 && restored == all, "{restored} of {all}");
 }
 
+/// A baseline restarts soon after a crash, for a release that no node ever gets.
+#[test]
+fn the_restart_of_a_baseline_is_no_cascade() {
+    let outcome = run(RANDOM, crate::trial::scenarios::committed::committed("full"), 271);
+    assert_eq!((first(&outcome).reached, outcome.findings.cascades.len()), (0, 0));
+}
+
 /// In this run, partitions keep a slow poison paused from its canary on.
 #[test]
 fn waves_do_not_pass_while_a_rollout_is_paused() {

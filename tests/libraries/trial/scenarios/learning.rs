@@ -88,7 +88,11 @@ fn recurring_hangs_lead_to_quicker_healing_and_a_leader_may_die_meanwhile() {
     let has_stayed = |change: &&Change| change.step(ChangeStep::Finished).is_some();
     let step = history(&learned).iter().find(has_stayed);
     let step = step.unwrap_or_else(|| panic!("{:#?}", history(&learned)));
-    assert!(step.reason().contains("hangs of api; with "), "{}", step.reason());
+    assert!(
+        ["hangs of api; ", "; with "].iter().all(|part| step.reason().contains(part)),
+        "{}",
+        step.reason()
+    );
 
     let mut fixed = committed("full");
     fixed.optimizer.enabled = false;
@@ -225,13 +229,172 @@ fn a_step_whose_harm_needs_the_next_faults_is_undone_and_not_made_again() {
     let outcome = trial.read(simulation);
 
     let reasons: Vec<String> = history(&outcome).iter().map(Change::reason).collect();
-    let undone = reasons.iter().position(|reason| reason.ends_with("so it is undone"));
+    let undone = reasons.iter().position(|reason| reason.ends_with("and stay"));
     let next = undone.and_then(|undone| reasons.get(undone + 1));
     assert!(next.is_some_and(|next| next.ends_with("which has proved worse")), "{reasons:#?}");
     let is_restored = |(version, document): &(u64, Document)| {
         *version == 3 && !document.contains_key("supervisor.probe_every")
     };
     assert!(last_applied(&outcome).values().all(is_restored), "{:#?}", history(&outcome));
+}
+
+/// Errors teach the stack a timeout of 100 ms. The twin reproduces whatever follows, and finds no fault
+/// with it.
+fn complacent(
+    _: &Scenario,
+    _: &Arc<Configuration>,
+    request: &PlanRequest,
+    briefing: &Briefing,
+    _: Seed,
+) -> Plan {
+    let seen = briefing.evidence.total_traffic().into_iter().sum();
+    let mut plan = Plan { seen, ..blank(request, Progress::Searched) };
+    if request.document.len() == 1 && seen.share() < 0.4 {
+        let short = Setting::Duration(Duration::from_millis(100));
+        plan.proposal.set.insert("timeout[from=load0,to=api]".to_owned(), short);
+        plan.proposal.before = Losses { requests: 1000, lost: 500 };
+        plan.proposal.after = Losses { requests: 1000, lost: 0 };
+    }
+    plan
+}
+
+/// A run of 25 minutes that learns that timeout in its first, and meets these faults later.
+fn with_short_timeout(faults: &str) -> Outcome {
+    let errors = "{ kind = 'errors', at = '5s', for = '18s', share = 0.1, target.service = 'api' }";
+    let mut trial = trial_of_length("25min", &format!("{errors}, {faults}"), committed("full"));
+    Arc::make_mut(&mut trial.scenario).services[0].workers = 64;
+    let mut simulation = trial.simulation();
+    simulation.model.plan_with(complacent);
+    stepping::run(&mut simulation, &trial.limits()).unwrap();
+    trial.read(simulation)
+}
+
+fn failed_after(outcome: &Outcome, seconds: u64) -> u64 {
+    let rows = outcome.recorder.series.iter().filter(|row| row.at > second(seconds));
+    rows.map(|row| row.requests.failed).sum()
+}
+
+fn trials(outcome: &Outcome) -> Vec<&Change> {
+    history(outcome).iter().filter(|change| change.reason().ends_with("get a trial")).collect()
+}
+
+/// The node that has reported the first step of a change.
+fn leader_of(change: &Change, outcome: &Outcome) -> NodeId {
+    outcome.recorder.notices.iter().find(|row| row.at == change.at).unwrap().node
+}
+
+const SLOWER: &str = "{ kind = 'delay', at = '1200s', delay = '200ms', target.service = 'api' }";
+
+#[test]
+fn a_learned_timeout_is_given_up_within_30_s_however_old_it_is_and_whoever_leads() {
+    let outcome = with_short_timeout(SLOWER);
+    assert!(failed_after(&outcome, 1200) > 200, "{:#?}", history(&outcome));
+    assert_eq!(failed_after(&outcome, 1230), 0);
+
+    let leader = leader_of(trials(&outcome)[0], &outcome);
+    let crash =
+        format!("{{ kind = 'crash', at = '600s', for = '3s', target.node = {} }}", leader.0);
+    let outcome = with_short_timeout(&format!("{SLOWER}, {crash}"));
+    assert_ne!(leader_of(trials(&outcome)[0], &outcome), leader);
+    assert!(failed_after(&outcome, 1200) > 200 && failed_after(&outcome, 1230) == 0);
+}
+
+#[test]
+fn a_leader_that_dies_during_a_trial_leaves_the_installed_version_on_all_nodes() {
+    let outcome = with_short_timeout(SLOWER);
+    let trial = trials(&outcome)[0];
+    let leader = leader_of(trial, &outcome).0;
+
+    // Before the trial is committed, and while it is judged.
+    for micros in [1, 5_000_000] {
+        let at = trial.at.as_nanos() / 1_000 + micros;
+        let crash =
+            format!("{{ kind = 'crash', at = '{at}us', for = '3s', target.node = {leader} }}");
+        let outcome = with_short_timeout(&format!("{SLOWER}, {crash}"));
+        let versions = last_applied(&outcome);
+        let is_installed =
+            |(version, document): &(u64, Document)| *version == 3 && document.len() == 1;
+        assert!(versions.len() == 4 && versions.values().all(is_installed), "{versions:#?}");
+        assert_eq!(failed_after(&outcome, 1270), 0);
+    }
+}
+
+#[test]
+fn errors_that_the_installed_settings_have_too_get_ever_fewer_trials() {
+    let outcome = with_short_timeout("{ kind = 'errors', at = '120s', target.service = 'api' }");
+    let times = Vec::from_iter(trials(&outcome).iter().map(|trial| trial.at.as_secs_f64()));
+    let waits = Vec::from_iter(times.windows(2).map(|pair| pair[1] - pair[0]));
+    assert!(waits.len() == 3 && waits[0] > 120.0, "{times:?}");
+    assert!(waits.windows(2).all(|pair| pair[1] > 1.7 * pair[0]), "{times:?}");
+    assert!(last_applied(&outcome).values().all(|(_, document)| document.len() == 2));
+}
+
+#[test]
+fn learned_values_do_not_return_after_an_operator_has_restored_the_installed_ones() {
+    let errors = "{ kind = 'errors', at = '120s', target.service = 'api' }";
+    let began = trials(&with_short_timeout(errors))[0].at.as_secs_f64();
+    let push = format!("{{ kind = 'push', at = '{:.0}s', restore = 1 }}", began + 2.0);
+    let outcome = with_short_timeout(&format!("{errors}, {push}"));
+    assert!(last_applied(&outcome).values().all(|(_, document)| document.len() == 1));
+}
+
+/// The plan for a lossy network, if the service and its load have these further keys.
+fn plan_under_loss(keys: &str, of_load: &str) -> Plan {
+    let text = format!(
+        "version = 1
+        run = {{ duration = '150s', warmup = '5s' }}
+        cluster = {{ zones = 3, nodes = 3 }}
+        service = [{{ name = 'api', startup = '1s', {keys} }}]
+        load = [{{ service = 'api', arrivals = '30/s', {of_load} }}]
+        fault = [{{ kind = 'loss', at = '0s', share = 0.25 }}]"
+    );
+    let scenario = hms_scenario::parse(&text, &|_| Err("none".to_owned())).unwrap().scenario;
+    let trial = Trial::new(Arc::new(scenario), committed("full"), Seed(1));
+    let (request, briefing) = first_request(&trial, second(60));
+    let briefing = Briefing { budget: Duration::from_secs(60), ..briefing };
+    plan(&trial.scenario, &trial.stack, &request, &briefing, Seed(7), &mut ByEvents)
+}
+
+#[test]
+fn a_plan_leaves_fixed_calls_alone() {
+    let changes_calls = |keys| {
+        let plan = plan_under_loss(keys, "timeout = '100ms', deadline = '1s'");
+        assert_eq!(plan.progress, Progress::Searched, "{plan:#?}");
+        plan.proposal.set.keys().any(|name| name.contains('['))
+    };
+    assert!(changes_calls("replicas = 3") && !changes_calls("replicas = 3, fixed = ['all']"));
+}
+
+#[test]
+fn a_plan_proposes_no_timeout_that_a_counter_case_punishes() {
+    let plan = plan_under_loss("replicas = 3, workers = 64", "timeout = '1s'");
+    assert!(plan.reason.contains("would do harm if calls to api are delayed"), "{plan:#?}");
+    let is_short = |(name, value): (&String, &Setting)| {
+        let short = Duration::from_millis(500);
+        name.starts_with("timeout") && matches!(value, Setting::Duration(time) if *time <= short)
+    };
+    assert!(!plan.proposal.set.iter().any(is_short), "{plan:#?}");
+}
+
+#[test]
+fn the_stacks_cpu_time_includes_its_plans() {
+    let outcome = learn(HANGS);
+    let hosts = trial(HANGS, committed("full")).scenario.cluster.hosts.clone();
+    let capacity = 150.0 * f64::from(hosts.iter().map(|host| host.cores).sum::<u32>());
+    let of_plans = outcome.recorder.planning_cpu.as_secs_f64() / capacity;
+    let all = outcome.findings.overhead.cpu.unwrap();
+    assert!(of_plans < all && all < 1.2 * of_plans, "{all} and {of_plans}");
+}
+
+#[test]
+fn a_replica_that_has_returned_to_its_host_leaves_at_once_if_that_fails_again() {
+    let mut stack = committed("full");
+    stack.optimizer.enabled = false;
+    stack.placement.settle = Duration::from_secs(30);
+    let crashes = "{ kind = 'crash', at = ['10s', '70s'], for = '15s', target.node = 2 }";
+    let outcome = trial(crashes, stack).run().unwrap();
+    let (second_crash, both) = (failed_after(&outcome, 69), failed_after(&outcome, 9));
+    assert!(second_crash > 0 && second_crash < 2 * (both - second_crash), "{second_crash} {both}");
 }
 
 #[test]

@@ -2,6 +2,7 @@
 //! the nodes and the operator.
 
 mod plans;
+mod trials;
 
 use hms_machine::change::{Instruction, Notice};
 use hms_machine::{Context, Duration, Instant, NodeId, Record};
@@ -12,6 +13,7 @@ use crate::coordination::{Command, Member};
 use crate::optimizer::OptimizerConfiguration;
 use crate::rollout::{Controller, Fleet, RolloutMessage, Status, Store};
 use plans::Plans;
+use trials::Trials;
 
 /// Time between two polls during a change, and while the optimizer measures the network by them.
 const POLL_BUSY: Duration = Duration::from_millis(200);
@@ -27,6 +29,7 @@ pub(crate) struct Leader {
     term: u64,
     controller: Controller,
     plans: Plans,
+    trials: Trials,
     committed: Store,
     poll_at: Instant,
 }
@@ -58,6 +61,10 @@ impl Leader {
     fn distribute(&mut self, store: Store, cx: &mut Context<'_, impl From<RolloutMessage>>) {
         let old = std::mem::replace(&mut self.committed, store);
         let new = &self.committed;
+        if new.document_of_stable() != old.document_of_stable() {
+            self.trials.probation.forget_errors();
+        }
+
         let message = self.store();
         let mut ordered = Vec::new();
         for node in (0..self.nodes).map(NodeId::from_index) {
@@ -77,6 +84,7 @@ impl Leader {
         fleet: &Fleet,
         cx: &mut Context<'_, impl From<RolloutMessage>>,
     ) -> Option<Command> {
+        self.switch_values(fleet, cx);
         self.controller.advance(fleet, cx.now);
         self.report(cx);
         if !self.controller.is_idle() {
@@ -88,7 +96,7 @@ impl Leader {
 
     /// See [`Controller::only_watches`].
     pub(crate) fn only_watches(&self) -> bool {
-        self.controller.only_watches()
+        self.controller.only_watches() && !self.trials.have_work()
     }
 
     /// See [`Controller::set_abreast`].
@@ -123,6 +131,7 @@ impl Leader {
         if optimizer.enabled && from != self.node {
             let round_trip = cx.now.saturating_since(status.asked);
             self.plans.trigger.record_poll(from, round_trip, status.losses);
+            self.trials.probation.count(status.losses);
         }
         if status.serial < self.committed.serial {
             cx.send(from, self.store().into());
@@ -137,7 +146,10 @@ impl Leader {
         cx: &mut Context<'_, impl From<RolloutMessage>>,
     ) {
         match instruction {
-            Instruction::Push(push) => self.controller.push(push, fleet, cx.wall),
+            Instruction::Push(push) => {
+                self.trials.note_push();
+                self.controller.push(push, fleet, cx.wall)
+            }
             Instruction::Rehearse => self.controller.begin_dry_run(fleet, cx.now),
             Instruction::Rehearsed(rehearsal) => {
                 self.controller.handle_dry_run_result(rehearsal, fleet, cx.now)
@@ -181,6 +193,7 @@ impl Changes {
             term,
             controller,
             plans: Plans::default(),
+            trials: Trials::default(),
             committed,
             poll_at: cx.now,
         });

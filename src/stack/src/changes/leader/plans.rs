@@ -1,11 +1,8 @@
 //! The leader's plans: from an occasion, through the planner, to a push.
-//!
-//! A rollout watches a change for seconds, but its harm may need the next fault. So a step stays on
-//! trial until the twin has explained the errors after it, and is taken back if they rise unexplained.
 
 use hms_machine::change::{
     ChangeId, ChangeRecord, ChangeStep, Conditions, Document, Edit, Losses, Notice, PlanRequest,
-    Push,
+    Proposal, Push,
 };
 use hms_machine::format::percent;
 use hms_machine::planning::{Briefing, Evidence, Plan, Progress};
@@ -18,10 +15,6 @@ use crate::optimizer::{CpuBudget, Inquiry, OptimizerConfiguration, Trigger};
 use crate::rollout::{Fleet, RolloutMessage};
 use crate::{document, metrics};
 
-/// A step has proved worse if clients lose so many times as much as before it, beyond chance.
-const WORSE: f64 = 1.5;
-/// Errors that begin later than this are not held against a step.
-const TRIAL: Duration = Duration::from_secs(600);
 /// An answer is overdue after so many times its budget of CPU time, and this much more.
 const OVERDUE: (u64, Duration) = (4, Duration::from_secs(10));
 
@@ -35,26 +28,12 @@ struct Asked {
     overdue_at: Instant,
 }
 
-/// A step of the optimizer.
-#[derive(Clone, Debug)]
-struct Step {
-    /// The version before it.
-    from: u64,
-    set: Document,
-    /// What clients lost with that version.
-    seen: Losses,
-    trial_ends: Instant,
-}
-
 /// What a leader knows of its plans.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Plans {
     pub(super) trigger: Trigger,
     inquiry: Option<Inquiry>,
     asked: Option<Asked>,
-    on_trial: Option<Step>,
-    /// The values of the steps that were taken back. The twin would propose them again.
-    harmful: Document,
 }
 
 impl Plans {
@@ -66,7 +45,6 @@ impl Plans {
         if record.step == ChangeStep::Finished {
             return self.trigger.stepped();
         }
-        self.on_trial = None;
         self.trigger.stopped(now);
     }
 }
@@ -76,18 +54,26 @@ impl Leader {
     pub(crate) fn plan(
         &mut self,
         configuration: &OptimizerConfiguration,
-        has_outage: bool,
+        (has_outage, is_host_down): (bool, bool),
         measure: impl FnOnce() -> Option<metrics::Conditions>,
         cpu: &mut CpuBudget,
         cx: &mut Context<'_, impl From<RolloutMessage>>,
     ) {
+        if has_outage && is_host_down {
+            self.trials.probation.note_lost_host();
+        }
+        self.watch_learned(configuration, cx.now);
+
         let plans = &mut self.plans;
         if has_outage {
             plans.trigger.note_outage();
         }
         plans.asked.take_if(|asked| asked.overdue_at <= cx.now);
 
-        let is_free = self.controller.is_idle() && plans.asked.is_none() && plans.inquiry.is_none();
+        let is_free = self.controller.is_idle()
+            && self.trials.allow_plan(cx.now)
+            && plans.asked.is_none()
+            && plans.inquiry.is_none();
         let conditions = || {
             let measured = is_free.then(measure)??;
             Some(Conditions {
@@ -122,9 +108,7 @@ impl Leader {
         cpu: &mut CpuBudget,
         cx: &mut Context<'_, impl From<RolloutMessage>>,
     ) {
-        // Plans are seconds apart, also those of two leaders.
-        let change =
-            ChangeId(ChangeId::OPTIMIZER.0 + cx.wall.as_secs_f64() as u32 % ChangeId::OPTIMIZER.0);
+        let change = number_at(cx.wall);
         let version = self.committed.stable.0;
         let budget = cpu.reserve(change, cx.now);
         let overdue_at = cx.now.saturating_add(budget.saturating_mul(OVERDUE.0) + OVERDUE.1);
@@ -155,56 +139,48 @@ impl Leader {
     ) {
         let asked = self.plans.asked.take_if(|asked| asked.change == plan.proposal.change);
         let Some(Asked { change, version, briefing, .. }) = asked else { return };
-        let (edit, text) = if self.controller.is_idle() && self.committed.stable.0 == version {
-            self.plans.decide(plan, version, present, cx.now)
+        let is_current = self.controller.is_idle()
+            && self.trials.are_idle()
+            && self.committed.stable.0 == version;
+        let (set, text) = if is_current {
+            self.decide(plan, present)
         } else {
             (None, "another change has come between".to_owned())
         };
-        let step = if edit.is_some() { ChangeStep::Advised } else { ChangeStep::Kept };
+        let step = if set.is_some() { ChangeStep::Advised } else { ChangeStep::Kept };
         tell(Notice::Step(record(change, version, step), text), cx);
 
-        match edit.filter(|_| present.optimizer.apply) {
-            Some(edit) => {
-                let push = Push { change, based_on: Some(version), edit, at_once: false };
-                self.controller.push(&push, fleet, cx.wall);
-                let traffic = briefing.evidence.total_traffic();
-                self.controller.expect(recurring_losses(traffic, present.rollout.watch));
+        let Proposal { before, after, .. } = plan.proposal;
+        let Some(set) = set.filter(|_| present.optimizer.apply) else {
+            let is_unexplained =
+                plan.progress == Progress::Unexplained && plan.seen.share() > before.share();
+            let has_learned =
+                present.optimizer.apply && !self.committed.learned.replaced.is_empty();
+            if is_current && is_unexplained && has_learned {
+                self.trials.follow_unexplained(plan.seen, cx.now);
             }
-            None => self.plans.trigger.kept(plan.progress, cx.now),
-        }
-    }
-}
-
-impl Plans {
-    /// What to push after a plan that is based on `version`, and why.
-    fn decide(
-        &mut self,
-        plan: &Plan,
-        version: u64,
-        present: &Configuration,
-        now: Instant,
-    ) -> (Option<Edit>, String) {
-        let Plan { proposal, progress, seen, reason, cpu } = plan;
-        let share = |losses: Losses| percent(losses.share(), 1);
-        let is_cleared = |step: &mut Step| {
-            *progress == Progress::Searched || step.from + 1 != version || step.trial_ends <= now
+            return self.plans.trigger.kept(plan.progress, cx.now);
         };
-        self.on_trial.take_if(is_cleared);
-        if *progress == Progress::Unexplained
-            && let Some(step) = self.on_trial.take_if(|step| is_worse(*seen, step.seen))
-        {
-            self.harmful.extend(step.set);
-            let before = share(step.seen);
-            let text =
-                format!("{reason}; before the last step they lost {before}, so it is undone");
-            return (Some(Edit::Restore(step.from)), text);
-        }
+
+        let push = Push { change, based_on: Some(version), edit: Edit::Set(set), at_once: false };
+        self.controller.push(&push, fleet, cx.wall);
+
+        // A step against incidents promises that no errors last.
+        let recurring = recurring_losses(briefing.evidence.total_traffic(), present.rollout.watch);
+        let left = plan.seen.share() * after.share() / before.share();
+        self.controller
+            .expect(recurring, if self.plans.trigger.was_anomaly() { left } else { 0.0 });
+    }
+
+    /// What to push after a plan, and why.
+    fn decide(&self, plan: &Plan, present: &Configuration) -> (Option<Document>, String) {
+        let Plan { proposal, progress, reason, cpu, .. } = plan;
         if *progress != Progress::Searched {
             return (None, reason.clone());
         }
 
         let set = one_step(present, &proposal.set);
-        let (before, after) = (share(proposal.before), share(proposal.after));
+        let [before, after] = [proposal.before, proposal.after].map(|one| percent(one.share(), 1));
         let cpu = format!("{:.1} s of CPU time", cpu.as_secs_f64());
         if set.is_empty() || !present.optimizer.is_worthwhile(proposal) {
             let finding = format!("the twin loses {before}, and nothing is clearly better");
@@ -213,23 +189,17 @@ impl Plans {
 
         let values: Vec<_> = set.iter().map(|(name, value)| format!("{name} = {value}")).collect();
         let values = values.join(", ");
-        if set.iter().any(|(name, value)| self.harmful.get(name) == Some(value)) {
+        if self.trials.have_refuted(&set) {
             return (None, format!("{reason}; the twin favors {values}, which has proved worse"));
         }
-        self.on_trial = present.optimizer.apply.then(|| Step {
-            from: version,
-            set: set.clone(),
-            seen: *seen,
-            trial_ends: now.saturating_add(TRIAL),
-        });
         let finding = format!("with {values} the twin loses {after} in place of {before}");
-        (Some(Edit::Set(set)), format!("{reason}; {finding} ({cpu})"))
+        (Some(set), format!("{reason}; {finding} ({cpu})"))
     }
 }
 
-fn is_worse(after: Losses, before: Losses) -> bool {
-    let tolerated = WORSE * before.share() * after.requests as f64;
-    after.lost as f64 > tolerated + 2.0 * libm::sqrt(tolerated + after.lost as f64)
+/// The number of a plan. Plans are seconds apart, also those of two leaders.
+pub(super) fn number_at(wall: Instant) -> ChangeId {
+    ChangeId(ChangeId::OPTIMIZER.0 + wall.as_secs_f64() as u32 % ChangeId::OPTIMIZER.0)
 }
 
 /// The most that clients have lost in each of two separate times of this `length`. What has happened

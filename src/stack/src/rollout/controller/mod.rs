@@ -18,6 +18,7 @@
 
 mod faults;
 mod history;
+mod learning;
 mod strategy;
 
 use std::collections::VecDeque;
@@ -106,6 +107,8 @@ pub(crate) struct Controller {
     before: Losses,
     /// What faults are known to cost clients within one `watch`, without the change.
     expected: Losses,
+    /// The share of lasting errors that the optimizer expects with the change.
+    promised: Option<f64>,
     /// Notices, each with the serial number that has to be committed first.
     notices: VecDeque<(u64, Notice)>,
 }
@@ -134,6 +137,7 @@ impl Controller {
             recent: VecDeque::new(),
             before: Losses::default(),
             expected: Losses::default(),
+            promised: None,
             notices: VecDeque::new(),
         };
         if let Some(latest) = controller.store.latest.clone().filter(|latest| !latest.is_over) {
@@ -199,13 +203,7 @@ impl Controller {
             self.notify((change, version), ChangeStep::Paced, None, why);
         }
         self.phase = Phase::Validated { change, edited };
-        self.expected = Losses::default();
-    }
-
-    /// Tells what recurring faults cost clients within one `watch`. The change that was just pushed
-    /// is not blamed for as much.
-    pub(crate) fn expect(&mut self, losses: Losses) {
-        self.expected = losses;
+        (self.expected, self.promised) = (Losses::default(), None);
     }
 
     /// Says how much worse clients do with the change, if they clearly do.
@@ -492,6 +490,7 @@ impl Controller {
 
     /// The newest version becomes that of all nodes.
     fn end(&mut self) {
+        self.note_learned();
         self.store.stable = self.history.newest().version;
         self.store.versions.clear();
         self.store.restarts.clear();

@@ -352,6 +352,11 @@ impl Cluster {
         }
     }
 
+    /// The move of an agent was its return to its own host. If that fails, it may leave at once.
+    pub(crate) fn returned(&mut self, agent: AgentId) {
+        self.settling.remove(&agent);
+    }
+
     /// When [`Cluster::on_timeout`] is due next.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         self.look_at
@@ -464,9 +469,7 @@ impl Cluster {
             let node = NodeId::from_index(index);
 
             // A suspected node cannot withdraw its report, so its report does not count.
-            let is_trusted = |by: &&NodeId| !view.peers.suspects(**by);
-            let reporters =
-                self.reports.get(&node).map_or(0, |by| by.keys().filter(is_trusted).count());
+            let reporters = self.reporters(node).filter(|by| !view.peers.suspects(*by)).count();
             let is_silent = view.peers.suspects(node) || (reporters >= 2 && node != self.node);
 
             let is_down = if view.peers.is_absent(node) {
@@ -480,6 +483,11 @@ impl Cluster {
                 self.down.remove(&node);
             }
         }
+    }
+
+    /// The hosts that have reported that they cannot reach a node. Some may have failed since.
+    fn reporters(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
+        self.reports.get(&node).into_iter().flat_map(SortedMap::keys).copied()
     }
 
     /// Whether so many hosts seem down that this node is more likely cut off, or its monitor at fault.

@@ -2,7 +2,6 @@
 
 use std::mem::{Discriminant, discriminant};
 
-use hms_machine::sorted::SortedMap;
 use hms_machine::{AgentId, Bytes, Cause, Context, Duration, Instant, NodeId, Record};
 
 use super::{Cluster, LeaderView, Order, count};
@@ -131,7 +130,8 @@ impl Cluster {
         let agent_serves = healthy.contains(&agent) && !is_disk_cause(cause);
         let replicas = Replicas { total: replicas.len() as u32, healthy: &healthy, agent_serves };
 
-        let reporters = self.reports.get(&from).map_or(0, SortedMap::len) as u32;
+        // The quorum is one of the hosts that are reached, so only their reports count.
+        let reporters = self.reporters(from).filter(|by| self.reaches(*by)).count() as u32;
         let suspecting = reporters + u32::from(view.peers.suspects(from));
         let cluster = self.unreached(view.peers);
         let reached = cluster.all - cluster.of_them;

@@ -166,12 +166,13 @@ fn collateral(evidence: &Evidence<'_>) -> Vec<Cascade> {
                 let took = ready[agent.index()].contains(&node);
                 ready[agent.index()].retain(|known| *known != node);
                 // While a change is under way, agents are stopped for it or because of its harm.
-                let is_planned = evidence.changes.iter().any(|change| change.acts_at(row.at))
-                    || was_removed(evidence, agent, row.at)
-                    || evidence
-                        .deletions
-                        .iter()
-                        .any(|pod| (pod.agent, pod.node) == (agent, node) && pod.at <= row.at);
+                let is_planned =
+                    evidence.changes.iter().any(|change| change.may_stop_replicas_at(row.at))
+                        || was_removed(evidence, agent, row.at)
+                        || evidence
+                            .deletions
+                            .iter()
+                            .any(|pod| (pod.agent, pod.node) == (agent, node) && pod.at <= row.at);
                 let needless =
                     exit == Exit::Stopped && took && !is_planned && ready[agent.index()].is_empty();
                 if fault.is_some() || !(needless || exit == Exit::OutOfMemory) {
@@ -286,8 +287,8 @@ fn callers(evidence: &Evidence<'_>) -> Vec<Cascade> {
     found
 }
 
-/// The greatest share of the replicas of one of these services that incidents affect at `at`, or
-/// affected shortly before, and the first of these.
+/// The greatest share of the replicas of one of these services that incidents affect in the
+/// [`PIECE`] from `at` on, or affected shortly before, and the first of those that were there at `at`.
 fn affected_share_below(
     evidence: &Evidence<'_>,
     services: &[ServiceId],
@@ -295,7 +296,12 @@ fn affected_share_below(
 ) -> (f64, Option<FaultId>) {
     // What failed first within the bucket may have failed at its end.
     let near = || open(evidence, at + BUCKET, RECENT);
-    let is_affected = |agent: &AgentId| near().any(|incident| incident.affected.contains(agent));
+    let later = || {
+        let all = evidence.incidents.iter();
+        all.filter(|incident| (at..at + PIECE).contains(&incident.start))
+    };
+    let is_affected =
+        |agent: &AgentId| near().chain(later()).any(|incident| incident.affected.contains(agent));
     let share = |service: &ServiceId| {
         let replicas = &evidence.places.by_service[service.index()];
         replicas.iter().filter(|agent| is_affected(agent)).count() as f64

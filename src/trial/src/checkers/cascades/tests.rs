@@ -149,6 +149,25 @@ fn callers_of_a_faulty_service_that_fare_worse_than_the_fault_explains_are_a_cas
     assert_eq!(found(&hang.replace("front", "back"), 1), [(Kind::Spread(ServiceId(0)), Some(0))]);
 }
 
+#[test]
+fn failures_that_a_second_fault_explains_a_moment_later_are_no_cascade() {
+    let hang = |replica: u32| {
+        format!(
+            "[[fault]]\nkind = 'hang'\nat = '{}s'\nfor = '60s'\n\
+             target = {{ service = 'front', replica = {replica} }}\n",
+            30 + replica
+        )
+    };
+    let trace =
+        [0, 1].map(|fault| row(30 + u64::from(fault), TraceKind::FaultBegan(FaultId(fault))));
+    let request_log = request_log(|at| match at {
+        30 => 5,
+        31..50 => 0,
+        _ => 10,
+    });
+    assert_eq!(kinds(Given { request_log, ..given(&(hang(0) + &hang(1)), trace.to_vec()) }), []);
+}
+
 /// Ten requests in each tenth of a second, of which so many succeed.
 fn request_log(succeeded: impl Fn(u64) -> u32) -> RequestLog {
     let mut request_log = RequestLog::default();
