@@ -37,7 +37,7 @@ pub fn of_inputs(inputs: &Inputs) -> Vec<String> {
     .concat()
 }
 
-/// Parameters that are changed in vain, and the parts of a script that never run.
+/// Parameters whose change has no effect, and the parts of a script that never run.
 fn settings(stack: &Configuration, scenarios: &[&Scenario]) -> Vec<String> {
     let mut idle = changed_without_effect(stack, scenarios);
     if !idle.is_empty() && is_built_in(stack) {

@@ -146,7 +146,7 @@ pub struct Definition {
     pub scaling: Scaling,
     /// What a run observes of it.
     pub observed: Observable,
-    /// How a search could improve it in vain.
+    /// How a search could improve it without helping anyone.
     pub loophole: Option<Loophole>,
     /// What exactly is measured.
     pub help: &'static str,

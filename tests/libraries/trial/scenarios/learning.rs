@@ -88,11 +88,11 @@ fn recurring_hangs_lead_to_quicker_healing_and_a_leader_may_die_meanwhile() {
     let has_stayed = |change: &&Change| change.step(ChangeStep::Finished).is_some();
     let step = history(&learned).iter().find(has_stayed);
     let step = step.unwrap_or_else(|| panic!("{:#?}", history(&learned)));
-    assert!(
-        ["hangs of api; ", "; with "].iter().all(|part| step.reason().contains(part)),
-        "{}",
-        step.reason()
-    );
+
+    // The gate may add a remark between the faults and the values.
+    let reason = step.reason();
+    let parts = Vec::from_iter(reason.split("; ").filter(|part| !part.contains("would do harm")));
+    assert!(parts.join("; ").contains("hangs of api; with "), "{reason}");
 
     let mut fixed = committed("full");
     fixed.optimizer.enabled = false;
