@@ -116,6 +116,40 @@ case = [
 }
 
 #[test]
+fn a_scorecard_gives_the_figures_that_the_other_commands_give_of_the_same_runs() {
+    let bench = Bench::new();
+    let runs = "lan-3-zones-swarm --stack full --seed 1";
+    let rows_of = |seeds: u32, of_times: bool| {
+        let card = line(&bench, &format!("scorecard {runs} --seeds {seeds} --json"));
+        let card: Value = serde_json::from_str(&card.stdout).unwrap();
+        let mut rows = card["rows"].as_array().unwrap().clone();
+        rows.retain(|row| !row["objective"].is_null() && !row["value"].is_null());
+        rows.retain(|row| row["target"].as_str().unwrap().ends_with(" s") == of_times);
+        rows
+    };
+
+    let compared =
+        line(&bench, &format!("compare {runs} --stack off --seeds 4 --all --json")).json();
+    let rows = rows_of(4, false);
+    assert_eq!(rows.len(), 7);
+    for row in rows {
+        let side = &compared["objectives"][row["objective"].as_str().unwrap()]["first"];
+        for (here, there) in [("value", "mean"), ("low", "low"), ("high", "high")] {
+            assert!(is_same(&row[here], &side[there]), "{row} {side}");
+        }
+    }
+
+    // A percentile is one of all cases, so only that of a single run is also a mean of runs.
+    let run = line(&bench, &format!("run {runs} --json")).json();
+    let rows = rows_of(1, true);
+    assert_eq!(rows.len(), 3);
+    for row in rows {
+        let objective = &run["objectives"][row["objective"].as_str().unwrap()];
+        assert!(is_same(&row["value"], &objective["value"]), "{row} {objective}");
+    }
+}
+
+#[test]
 fn an_alarm_that_stands_since_the_warm_up_counts() {
     let bench = lossy();
     bench.write("quick.toml", "health.heartbeat = \"25ms\"");

@@ -46,6 +46,7 @@ fn json_has_a_row_for_each_target_with_the_documented_keys() {
                 "low",
                 "lower_bound",
                 "missed_seeds",
+                "objective",
                 "pass",
                 "replaced",
                 "seeds_needed",

@@ -51,7 +51,7 @@ After --minutes, and after Ctrl-C, the scorecard covers the seeds that finished 
 
 Exit codes: 0 no target is missed, 5 too few minutes for one seed, 7 a target is missed, 130 interrupted.
 --json prints one object: seeds, scenarios,
-  rows: [{ id, set_by, criterion, target, value, low, high, pass, verdict, seeds_needed, missed_seeds, left_out, replaced, blocked, lower_bound }].
+  rows: [{ id, set_by, criterion, objective, target, value, low, high, pass, verdict, seeds_needed, missed_seeds, left_out, replaced, blocked, lower_bound }].
   set_by: `scenario`, `design` or `hms`.
   left_out: { cases, of, because }: the cases in which no stack could meet the target, or null.
   replaced: true for a row that counts those cases too; it is not in the table, and does not decide the exit code.

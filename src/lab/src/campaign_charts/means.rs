@@ -25,7 +25,7 @@ pub(super) struct Means {
     pub(super) title: String,
     /// The title with the unit.
     pub(super) axis: String,
-    /// Whether all time is divided by all events.
+    /// Whether a total is divided by a total.
     pub(super) is_of_totals: bool,
     /// The runs of each configuration.
     pub(super) replicates: u32,

@@ -251,7 +251,7 @@ pub(super) fn configurations(campaign: &Campaign, summary: &Summary) -> Describe
     ));
     columns.push(text(
         "pooling",
-        "`mean`: each run counts alike; `totals`: all time / all mistakes.",
+        "`mean`: each run counts alike; `totals`: a sum / a sum, such as all time / all mistakes.",
         |row| row.mean.unwrap_or_default().pooling.name(),
     ));
     Described::new(rows.len(), columns)

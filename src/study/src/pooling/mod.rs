@@ -7,16 +7,21 @@
 //! | figure | value | weight |
 //! |---|---|---|
 //! | a share, a rate, an amount, a time | the run's own | 1 |
+//! | a share of suspicions, recoveries or entries | the run's own | its cases |
 //! | the time between mistakes | mistakes per second | the monitored time |
 //! | the duration of a mistake | the run's mean | its mistakes |
 //! | any, if the run had nothing to measure | the best there is | 0 |
 //!
 //! An event that was due and never came counts as the worst value ([`Missing`]), so no stack looks
-//! better because it detects or repairs less.
+//! better because it detects or repairs less. A percentile of all faults of many runs needs more than
+//! their objectives: see [`cases`].
+
+pub mod cases;
 
 use std::collections::BTreeMap;
 
 use hms_evolve::proof::bootstrap::Interval;
+use hms_machine::statistics::wilson_interval;
 use hms_trial::{Censoring, Figure, Missing, ObjectiveKind, Observable, Unit};
 
 use crate::statistics::{CONFIDENCE, Estimate, Pooling, errors};
@@ -24,6 +29,9 @@ use crate::statistics::{CONFIDENCE, Estimate, Pooling, errors};
 /// No event in a time T shows with 95 % confidence that their rate is below this / T: −ln 0.05,
 /// known as the rule of three.
 const RULE_OF_THREE: f64 = 3.0;
+
+/// Standard errors on either side of the mean that hold 95 % of a normal distribution.
+const NORMAL_ERRORS: f64 = 1.959_964;
 
 /// The objectives of one run, in the order of [`hms_trial::DEFINITIONS`].
 type Values = [Option<f64>];
@@ -44,6 +52,11 @@ impl Observation {
     /// That of a number which counts like any other.
     pub fn plain(value: f64) -> Observation {
         Observation { value, weight: 1.0, is_censored: false }
+    }
+
+    /// That of a part of so many cases.
+    pub fn share(part: f64, cases: f64) -> Option<Observation> {
+        (cases > 0.0).then(|| Observation { weight: cases, ..Observation::plain(part / cases) })
     }
 
     /// That of any figure in a run with these objectives and these further figures.
@@ -83,6 +96,14 @@ impl Observation {
                     }
                 };
                 Some(Observation { value, weight: 1.0, is_censored })
+            }
+            // Earlier releases did not store the cases. Their runs count as one.
+            (Observable::ShareOf(cases), Some(share)) => {
+                weighted(share, number(cases).unwrap_or(1.0))
+            }
+            // What is assumed of a run without a case only ranks a side that has none at all.
+            (Observable::ShareOf(_), None) => {
+                weighted(Observation::of_missing(kind, run)?.value, 0.0)
             }
             (Observable::Number, Some(value)) => Some(Observation::plain(value)),
             (_, None) => Observation::of_missing(kind, run),
@@ -135,6 +156,7 @@ impl Observation {
         let mut inputs = vec![kind];
         inputs.extend(match definition.observed {
             Observable::Number => vec![],
+            Observable::ShareOf(cases) => vec![cases],
             Observable::Time(Censoring::Any(share) | Censoring::Below(share, _)) => vec![share],
             Observable::TimeBetweenMistakes | Observable::TimePerMistake => {
                 vec![Kind::MonitoredTime, Kind::MistakeRecurrence]
@@ -237,6 +259,11 @@ impl Pool {
         }
     }
 
+    /// The sum of the weights: for a share, its cases.
+    pub fn weight(&self) -> f64 {
+        self.weight
+    }
+
     /// The weighted mean; `None` if no run had anything to measure.
     fn mean(&self) -> Option<f64> {
         (self.weight > 0.0).then(|| self.first + self.weighted_distances / self.weight)
@@ -249,7 +276,7 @@ impl Pool {
 
     /// Half the width of the mean's interval: Student's, with the variance of a ratio of sums (the
     /// delta method).
-    fn half_width(&self) -> Option<f64> {
+    pub fn half_width(&self) -> Option<f64> {
         let freedom = self.count.checked_sub(1).filter(|freedom| *freedom > 0)?;
         let [weights, distances, squares] = self.for_variance;
         let shift = self.weighted_distances / self.weight;
@@ -266,6 +293,7 @@ impl Pool {
 
         let time = match self.observed {
             Observable::Number | Observable::Time(_) => return Some(plain),
+            Observable::ShareOf(_) => return self.estimate_of_share(),
             Observable::TimePerMistake => mean,
             Observable::TimeBetweenMistakes => mean.recip(),
         };
@@ -280,6 +308,28 @@ impl Pool {
         let half_width = relative.map(|share| share * time);
         Some(Estimate { mean: time, half_width, ends, ..of_totals })
     }
+
+    /// The same for weights that are cases. A rare outcome may not have occurred at all, which no
+    /// variance of runs shows, so the interval is at least [that of the cases](interval_of_cases).
+    pub fn estimate_of_share(&self) -> Option<Estimate> {
+        let mean = self.mean()?.clamp(0.0, 1.0);
+        let (low, high) = interval_of_cases(mean, self.weight);
+        let of_runs = self.half_width().unwrap_or(0.0);
+        let (low, high) = (low.min(mean - of_runs).max(0.0), high.max(mean + of_runs).min(1.0));
+        Some(Estimate {
+            mean,
+            half_width: Some((high - low) / 2.0),
+            ends: Some((low, high)),
+            count: self.count,
+            pooling: Pooling::Totals,
+            ..Estimate::default()
+        })
+    }
+}
+
+/// Wilson's 95 % interval of a share of so many independent cases.
+pub fn interval_of_cases(share: f64, cases: f64) -> (f64, f64) {
+    wilson_interval(share, cases, NORMAL_ERRORS)
 }
 
 /// The observations of two sides on one seed.

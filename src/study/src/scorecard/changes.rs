@@ -117,6 +117,7 @@ pub(super) fn validation() -> Row {
         lower_bound: None,
         left_out: None,
         is_replaced: false,
+        objective: None,
         missed_seeds: Vec::new(),
     }
 }

@@ -94,7 +94,7 @@ pub(super) static FIGURES: [Figure; 23] = [
         objective: Some(ObjectiveKind::FalsePositiveShare),
         target: Target::Below(0.01),
         unit: "",
-        reading: Reading::Share(|run| (run.mistakes, run.suspicions)),
+        reading: Reading::Objective(ObjectiveKind::FalsePositiveShare),
     },
     Figure {
         id: "HM-S2",
@@ -114,7 +114,7 @@ pub(super) static FIGURES: [Figure; 23] = [
         objective: Some(ObjectiveKind::OverheadCpuHealth),
         target: Target::Below(0.03),
         unit: "",
-        reading: Reading::Mean(|run| run.cpu),
+        reading: Reading::Objective(ObjectiveKind::OverheadCpuHealth),
     },
     Figure {
         id: "HM-S3",
@@ -164,7 +164,7 @@ pub(super) static FIGURES: [Figure; 23] = [
         objective: Some(ObjectiveKind::StateWhole),
         target: Target::Above(0.99),
         unit: "",
-        reading: Reading::Share(|run| (run.whole, run.rebuilt)),
+        reading: Reading::Objective(ObjectiveKind::StateWhole),
     },
     Figure {
         id: "AS-S2",
@@ -174,7 +174,7 @@ pub(super) static FIGURES: [Figure; 23] = [
         objective: Some(ObjectiveKind::StateKept),
         target: Target::Above(0.99),
         unit: "",
-        reading: Reading::Share(|run| (run.entries_kept, run.entries)),
+        reading: Reading::Objective(ObjectiveKind::StateKept),
     },
     Figure {
         id: "AS-S3",
@@ -184,7 +184,7 @@ pub(super) static FIGURES: [Figure; 23] = [
         objective: Some(ObjectiveKind::FirstAttempt),
         target: Target::AtLeast(0.95),
         unit: "",
-        reading: Reading::Share(|run| (run.at_once, run.failures)),
+        reading: Reading::Objective(ObjectiveKind::FirstAttempt),
     },
     Figure {
         id: "AS-S3",
@@ -204,7 +204,7 @@ pub(super) static FIGURES: [Figure; 23] = [
         objective: Some(ObjectiveKind::Cascades),
         target: Target::AtMost(0.0),
         unit: "",
-        reading: Reading::Never(|run| Some(run.cascades)),
+        reading: Reading::Never(|run| run.objective(ObjectiveKind::Cascades)),
     },
     Figure {
         id: "CB-S1",
@@ -214,7 +214,7 @@ pub(super) static FIGURES: [Figure; 23] = [
         objective: Some(ObjectiveKind::BreakerReaction),
         target: Target::AtMost(0.05),
         unit: " s",
-        reading: Reading::Longest(|run| run.reaction),
+        reading: Reading::Longest(|run| run.objective(ObjectiveKind::BreakerReaction)),
     },
     Figure {
         id: "CB-S3",
@@ -234,7 +234,7 @@ pub(super) static FIGURES: [Figure; 23] = [
         objective: Some(ObjectiveKind::OverheadCpuBreaker),
         target: Target::Below(0.01),
         unit: "",
-        reading: Reading::Mean(|run| run.breaker_cpu),
+        reading: Reading::Objective(ObjectiveKind::OverheadCpuBreaker),
     },
     Figure {
         id: "DC-S1",

@@ -3,6 +3,8 @@
 //! Each rule is the same for every stack and every seed, and a row says how many cases it has left out.
 //! The rows that count those cases too are only in `--json`.
 
+use hms_trial::ObjectiveKind;
+
 use serde::Serialize;
 
 use super::SetBy;
@@ -86,7 +88,12 @@ static RULES: [Rule; 4] = [
         criterion: CURABLE,
         replaces: &FIRST_ATTEMPTS,
         because: "a crash loop, an outage or a replica that is held down strikes each new process too",
-        cases: |run| (run.curable as usize, run.failures as usize),
+        cases: |run| {
+            (
+                run.curable as usize,
+                run.objective(ObjectiveKind::FailuresTreated).unwrap_or(0.0) as usize,
+            )
+        },
     },
 ];
 

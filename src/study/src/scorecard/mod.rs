@@ -1,7 +1,7 @@
 //! The scorecard: every figure with a target, measured over seeds, with an interval and a verdict.
 //!
-//! Many seeds are run in one or several scenarios. Their results are pooled, so that a percentile
-//! is one of all incidents and not a mean of percentiles.
+//! Many seeds are run in one or several scenarios, and [pooled](crate::pooling). A percentile is one
+//! of all their incidents.
 //!
 //! **Contract.** The same inputs give the same scorecard on any number of threads; only the speeds
 //! of queries and of plans depend on the machine. A figure counts as met or missed only if its
@@ -27,7 +27,7 @@ use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_scenario::model::Scenario;
 use hms_sim::kernel::RunError;
-use hms_trial::{Detail, ObjectiveKind, RestoreSummary};
+use hms_trial::{Detail, ObjectiveKind, Observable, RestoreSummary};
 pub use left_out::LeftOut;
 use optimization::Optimized;
 use reading::Read;
@@ -35,8 +35,8 @@ use sample::Sample;
 use serde::Serialize;
 use thiserror::Error;
 
+use crate::pooling::{Observation, Pool};
 use crate::runner::Runner;
-use crate::statistics::{CONFIDENCE, estimate};
 use crate::verdict::{Target, TargetStatus, judge_mean};
 
 /// The target for an objective of a single run.
@@ -109,6 +109,8 @@ pub struct Row {
     /// understood.
     #[serde(skip)]
     pub label: Cow<'static, str>,
+    /// The objective that measures the same in a single run.
+    pub objective: Option<&'static str>,
     /// The target, with its unit; shares are of one.
     pub target: String,
     /// The measured value, in that unit; `None` if no run could measure it.
@@ -299,8 +301,9 @@ fn own(scenario: &Scenario, runs: &[Sample], several: bool) -> Vec<Row> {
         let unit = if slo.goal.is_least() { "" } else { " s" };
         let target =
             if slo.goal.is_least() { Target::AtLeast(limit) } else { Target::AtMost(limit) };
-        let values: Vec<f64> = runs.iter().filter_map(|run| run.slos[place]).collect();
-        let found = estimate(&values, CONFIDENCE);
+        let mut pool = Pool::new(Observable::Number);
+        runs.iter().for_each(|run| pool.add(run.slos[place].map(Observation::plain)));
+        let found = pool.estimate();
         let judged = found.map(|found| judge_mean(found, target));
         let interval = found.and_then(|found| found.interval());
         let name =
@@ -315,6 +318,7 @@ fn own(scenario: &Scenario, runs: &[Sample], several: bool) -> Vec<Row> {
             is_replaced: false,
             missed_seeds: Vec::new(),
             criterion: Cow::Owned(name),
+            objective: None,
             target: target.text(unit),
             value: found.map(|found| found.mean),
             low: interval.map(|ends| ends.0),
@@ -365,6 +369,7 @@ fn row(figure: &Figure, place: u64, samples: &[Sample], seeds: usize) -> Row {
         set_by: figure.set_by,
         criterion: Cow::Borrowed(figure.criterion),
         label: Cow::Borrowed(figure.label),
+        objective: figure.objective.map(ObjectiveKind::name),
         blocked: (figure.criterion == REPAIRABLE).then(|| Blocked::new(samples)).flatten(),
         lower_bound: (figure.criterion == REPAIRABLE)
             .then(|| LowerBound::new(samples, place))
@@ -391,6 +396,20 @@ mod tests {
 
     fn of<'a>(rows: &'a [Row], id: &str) -> &'a Row {
         rows.iter().find(|row| row.id == id).unwrap()
+    }
+
+    fn with_objectives(values: &[(ObjectiveKind, f64)]) -> Sample {
+        let mut objectives = vec![None; hms_trial::DEFINITIONS.len()];
+        values.iter().for_each(|(kind, value)| objectives[kind.index()] = Some(*value));
+        Sample { objectives, ..Sample::default() }
+    }
+
+    /// A run that repairs this share of so many failures at the first attempt.
+    fn repairing(share: f64, failures: f64) -> Sample {
+        with_objectives(&[
+            (ObjectiveKind::FirstAttempt, share),
+            (ObjectiveKind::FailuresTreated, failures),
+        ])
     }
 
     #[test]
@@ -427,7 +446,7 @@ mod tests {
 
     #[test]
     fn a_share_of_few_cases_is_not_shown_though_all_agree() {
-        let run = |failures| Sample { failures, at_once: failures, ..Sample::default() };
+        let run = |failures| repairing(1.0, failures);
         let few = rows(&vec![run(2.0); 10], 10);
         let found = of(&few, "AS-S3");
         assert_eq!(
@@ -445,15 +464,9 @@ mod tests {
         let run = Sample {
             recoveries: [vec![1.0; 80], vec![30.0; 80]].concat(),
             healed: vec![1.0; 80],
-            ..Sample::default()
+            ..repairing(0.5, 400.0)
         };
-        let run = Sample {
-            failures: 400.0,
-            at_once: 200.0,
-            healed_failures: 200.0,
-            healed_at_once: 200.0,
-            ..run
-        };
+        let run = Sample { healed_failures: 200.0, healed_at_once: 200.0, ..run };
         let run = Sample {
             detections: [vec![0.1; 400], vec![9.0; 400]].concat(),
             stops: vec![0.1; 400],
@@ -506,9 +519,9 @@ mod tests {
 
     #[test]
     fn one_cascade_in_many_runs_is_one_too_many() {
-        let mut runs = vec![Sample::default(); 20];
+        let mut runs = vec![with_objectives(&[(ObjectiveKind::Cascades, 0.0)]); 20];
         assert_eq!(of(&rows(&runs, 20), "AS-S4").pass, Some(true));
-        (runs[7].cascades, runs[7].seed) = (1.0, 108);
+        runs[7] = Sample { seed: 108, ..with_objectives(&[(ObjectiveKind::Cascades, 1.0)]) };
         assert_eq!(of(&rows(&runs, 20), "AS-S4").missed_seeds, [108]);
         assert_eq!(of(&rows(&runs, 20), "AS-S4").pass, Some(false));
     }

@@ -1,31 +1,19 @@
-//! Calculates a figure from many runs, with its uncertainty and its verdict.
-//!
-//! Two things make a figure uncertain. Runs differ: the made runs are resampled as a whole (Efron,
-//! Tibshirani, "An Introduction to the Bootstrap", 1993, section 13.3). And rare events may not
-//! have occurred at all, which no resampling shows: for a share the interval of Wilson (1927)
-//! covers this, for a percentile that of order statistics (David, Nagaraja, "Order Statistics", 3rd
-//! ed., 2003, section 7.1). The wider end counts.
+//! Judges a figure of many runs by its target. The runs are [pooled](crate::pooling) as everywhere.
 
-use hms_machine::statistics::{mean, quantile, ratio, wilson_interval};
-use hms_machine::{Purpose, Seed, Streams};
+use hms_trial::{ObjectiveKind, Observable};
 
 use super::sample::Sample;
-use crate::statistics::quantile_interval;
+use crate::pooling::{Observation, Pool, cases, interval_of_cases};
 use crate::verdict::{Judged, Target, TargetStatus, judge};
 
-const RESAMPLES: u64 = 1_000;
-const RESAMPLE: Purpose = Purpose::named("scorecard/resample");
-/// Probability that the true figure lies beyond either end of the interval.
-const TAIL: f64 = 0.025;
-/// Standard errors that leave [`TAIL`] of a normal distribution on either side.
-const ERRORS: f64 = 1.959_964;
-
-/// How a figure is calculated from runs.
+/// What a figure takes from each run.
 #[derive(Clone, Copy)]
 pub(super) enum Reading {
-    /// A percentile of times, pooled over all runs.
+    /// An objective.
+    Objective(ObjectiveKind),
+    /// A percentile of the times of all runs.
     Percentile(fn(&Sample) -> &Vec<f64>, f64),
-    /// Part and whole, summed over all runs.
+    /// A part, and all cases.
     Share(fn(&Sample) -> (f64, f64)),
     /// The mean over runs that give it.
     Mean(fn(&Sample) -> Option<f64>),
@@ -36,6 +24,7 @@ pub(super) enum Reading {
 }
 
 /// The calculated figure.
+#[derive(Default)]
 pub(super) struct Read {
     pub(super) value: Option<f64>,
     pub(super) interval: Option<(f64, f64)>,
@@ -44,18 +33,6 @@ pub(super) struct Read {
 }
 
 impl Reading {
-    fn value(self, runs: &[&Sample]) -> Option<f64> {
-        match self {
-            Reading::Percentile(times, rank) => quantile(&mut pooled(runs, times), rank),
-            Reading::Share(read) => {
-                let (part, whole) = sums(runs, read);
-                ratio(part, whole)
-            }
-            Reading::Mean(read) | Reading::Never(read) => mean(runs.iter().map(|run| read(run))),
-            Reading::Longest(read) => runs.iter().filter_map(|run| read(run)).reduce(f64::max),
-        }
-    }
-
     /// The seeds of the runs that miss a target which a single case is enough to miss.
     pub(super) fn missed_seeds(self, samples: &[Sample], target: Target) -> Vec<u64> {
         let (Reading::Never(read) | Reading::Longest(read)) = self else { return Vec::new() };
@@ -69,128 +46,98 @@ impl Reading {
     /// Calculates a figure from runs, `seeds` of each scenario, and compares it with its target.
     /// `place` gives each figure its own random draws.
     pub(super) fn read(self, samples: &[Sample], seeds: usize, target: Target, place: u64) -> Read {
-        let runs: Vec<&Sample> = samples.iter().collect();
-        let Some(value) = self.value(&runs) else {
-            return Read { value: None, interval: None, judged: None };
+        let pool_of = |observe: &dyn Fn(&Sample) -> Option<Observation>| {
+            let mut pool = Pool::new(Observable::Number);
+            samples.iter().for_each(|run| pool.add(observe(run)));
+            pool
         };
-        let drawn = self.resampled(samples, place);
-        let said = |verdict| Judged { verdict, seeds_needed: None };
-        let by_one =
-            |missed: bool| said(if missed { TargetStatus::Missed } else { TargetStatus::Met });
-        let (interval, judged) = match self {
-            Reading::Mean(_) => (drawn, judge(value, drawn, target, seeds)),
-            Reading::Never(_) | Reading::Longest(_) => (drawn, by_one(!target.is_met_by(value))),
+        let by_single_case = |read: Read| {
+            let is_met = target.is_met_by(read.value?);
+            let verdict = if is_met { TargetStatus::Met } else { TargetStatus::Missed };
+            Some(Read { judged: Some(Judged { verdict, seeds_needed: None }), ..read })
+        };
+
+        let read = match self {
+            Reading::Objective(kind) => {
+                let pool = Pool::of(kind, samples.iter().map(|run| &run.objectives[..]));
+                match kind.definition().observed {
+                    Observable::ShareOf(_) => share(&pool, target, seeds),
+                    _ => mean(&pool, target, seeds),
+                }
+            }
             Reading::Share(read) => {
-                let (_, whole) = sums(&runs, read);
-                let interval = wider(wilson(value, whole), drawn);
-                (Some(interval), share_judged(value, whole, interval, drawn, target, seeds))
+                let observe = |(part, cases)| Observation::share(part, cases);
+                share(&pool_of(&|run| observe(read(run))), target, seeds)
+            }
+            Reading::Mean(read) => {
+                mean(&pool_of(&|run| read(run).map(Observation::plain)), target, seeds)
+            }
+            Reading::Never(read) => {
+                mean(&pool_of(&|run| read(run).map(Observation::plain)), target, seeds)
+                    .and_then(by_single_case)
+            }
+            Reading::Longest(read) => {
+                let times: Vec<Option<f64>> = samples.iter().map(read).collect();
+                let runs: Vec<&[f64]> = times.iter().map(Option::as_slice).collect();
+                let value = times.iter().flatten().copied().reduce(f64::max);
+                let interval = cases::resampled(&runs, 1.0, place);
+                by_single_case(Read { value, interval, judged: None })
             }
             Reading::Percentile(times, rank) => {
-                let times = pooled(&runs, times);
+                let runs: Vec<&[f64]> = samples.iter().map(|run| &times(run)[..]).collect();
                 let longest = samples.iter().map(|run| run.seconds).fold(0.0, f64::max);
-                let (low, high) = order_statistics(&times, rank);
-                let interval = wider((low, high.unwrap_or(longest.max(value))), drawn);
-                let mut judged = judge(value, Some(interval), target, seeds);
-                if high.is_none() && judged.verdict == TargetStatus::Inconclusive {
-                    // The smallest number of times for which the longest exceeds the percentile
-                    // with the confidence of the interval.
-                    let least = TAIL.ln() / rank.ln();
-                    let seeds = (seeds as f64 * least / times.len() as f64).floor() as u64 + 1;
-                    judged.seeds_needed = target.is_met_by(value).then_some(seeds);
-                }
-                (Some(interval), judged)
+                cases::percentile(&runs, rank, place)
+                    .map(|found| percentile(found, rank, longest, target, seeds))
             }
         };
-        Read { value: Some(value), interval, judged: Some(judged) }
-    }
-
-    /// The interval from runs drawn with replacement; `None` from a single one.
-    fn resampled(self, samples: &[Sample], place: u64) -> Option<(f64, f64)> {
-        if samples.len() < 2 {
-            return None;
-        }
-        let streams = Streams::new(Seed(place));
-        let one = |ordinal: u64| {
-            let mut draw = streams.draw(RESAMPLE, place, ordinal);
-            let pick = |_| {
-                &samples[((draw.uniform() * samples.len() as f64) as usize).min(samples.len() - 1)]
-            };
-            self.value(&(0..samples.len()).map(pick).collect::<Vec<_>>())
-        };
-        let mut values: Vec<f64> = (0..RESAMPLES).filter_map(one).collect();
-        quantile(&mut values, TAIL).zip(quantile(&mut values, 1.0 - TAIL))
+        read.unwrap_or_default()
     }
 }
 
-fn pooled(runs: &[&Sample], times: impl Fn(&Sample) -> &Vec<f64>) -> Vec<f64> {
-    runs.iter().flat_map(|run| times(run).iter().copied()).collect()
-}
-
-fn sums(runs: &[&Sample], read: impl Fn(&Sample) -> (f64, f64)) -> (f64, f64) {
-    runs.iter()
-        .map(|run| read(run))
-        .fold((0.0, 0.0), |sum, (part, whole)| (sum.0 + part, sum.1 + whole))
-}
-
-fn wider(one: (f64, f64), other: Option<(f64, f64)>) -> (f64, f64) {
-    other.map_or(one, |other| (one.0.min(other.0), one.1.max(other.1)))
-}
-
-/// Wilson's interval of a share, at the confidence of the scorecard.
-pub(super) fn wilson(share: f64, count: f64) -> (f64, f64) {
-    wilson_interval(share, count, ERRORS)
+fn mean(pool: &Pool, target: Target, seeds: usize) -> Option<Read> {
+    let found = pool.estimate()?;
+    let judged = Some(judge(found.mean, found.interval(), target, seeds));
+    Some(Read { value: Some(found.mean), interval: found.interval(), judged })
 }
 
 /// A share may be based on too few cases even if its runs agree: then the number of cases decides
 /// how many seeds are needed, else the variance of the runs does.
-fn share_judged(
-    value: f64,
-    whole: f64,
-    interval: (f64, f64),
-    drawn: Option<(f64, f64)>,
+fn share(pool: &Pool, target: Target, seeds: usize) -> Option<Read> {
+    let found = pool.estimate_of_share()?;
+    let (value, interval) = (found.mean, found.interval());
+    let mut judged = judge(value, interval, target, seeds);
+
+    if judged.verdict == TargetStatus::Inconclusive {
+        let for_cases = (1..=60).map(|step| 1.25_f64.powi(step)).find(|more| {
+            let (low, high) = interval_of_cases(value, pool.weight() * more);
+            target.is_met_by(low) == target.is_met_by(high)
+        });
+        let for_cases = for_cases.map(|more| (seeds as f64 * more).ceil() as u64);
+        let of_runs = |half: f64| judge(value, Some((value - half, value + half)), target, seeds);
+        judged.seeds_needed = match pool.half_width().map(of_runs) {
+            Some(Judged { verdict: TargetStatus::Inconclusive, seeds_needed }) => {
+                for_cases.zip(seeds_needed).map(|(for_cases, for_runs)| for_cases.max(for_runs))
+            }
+            Some(_) | None => for_cases,
+        };
+    }
+    Some(Read { value: Some(value), interval, judged: Some(judged) })
+}
+
+/// Without an upper end, a percentile may be as long as the `longest` run.
+fn percentile(
+    found: cases::Percentile,
+    rank: f64,
+    longest: f64,
     target: Target,
     seeds: usize,
-) -> Judged {
-    let judged = judge(value, Some(interval), target, seeds);
-    if judged.verdict != TargetStatus::Inconclusive {
-        return judged;
+) -> Read {
+    let value = found.value;
+    let interval = Some((found.low, found.high.unwrap_or(longest.max(value))));
+    let mut judged = judge(value, interval, target, seeds);
+    if found.high.is_none() && judged.verdict == TargetStatus::Inconclusive {
+        let needed = seeds as f64 * cases::cases_needed(rank) / found.cases as f64;
+        judged.seeds_needed = target.is_met_by(value).then_some(needed.floor() as u64 + 1);
     }
-    let by_runs = drawn.map(|drawn| judge(value, Some(drawn), target, seeds));
-    let by_events = (1..=60).map(|step| 1.25_f64.powi(step)).find(|more| {
-        let (low, high) = wilson(value, whole * more);
-        target.is_met_by(low) == target.is_met_by(high)
-    });
-    let by_events = by_events.map(|more| (seeds as f64 * more).ceil() as u64);
-    let seeds_needed = match by_runs {
-        Some(Judged { verdict: TargetStatus::Inconclusive, seeds_needed }) => {
-            by_events.zip(seeds_needed).map(|(for_events, for_runs)| for_events.max(for_runs))
-        }
-        Some(_) | None => by_events,
-    };
-    Judged { verdict: TargetStatus::Inconclusive, seeds_needed }
-}
-
-/// Between which of these times a percentile lies; if there are too few times, the interval
-/// starts at zero or has no upper end.
-fn order_statistics(times: &[f64], rank: f64) -> (f64, Option<f64>) {
-    let interval = quantile_interval(times, rank, 1.0 - 2.0 * TAIL).expect("there are times");
-    let low = if interval.low.is_finite() { interval.low } else { 0.0 };
-    (low, interval.high.is_finite().then_some(interval.high))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_percentile_needs_enough_times_to_have_an_upper_end() {
-        let times: Vec<f64> = (1..=100).map(f64::from).collect();
-        // Of 100 times the median lies between the 40th and the 61st (David, Nagaraja, table of
-        // distribution-free intervals).
-        assert_eq!(order_statistics(&times, 0.5), (40.0, Some(61.0)));
-        assert_eq!(order_statistics(&times, 0.99).1, None);
-        let many: Vec<f64> = (1..=368).map(f64::from).collect();
-        assert_eq!(order_statistics(&many, 0.99).1, Some(368.0), "0.99^368 = 0.0248");
-        assert_eq!(order_statistics(&many[..367], 0.99).1, None, "0.99^367 = 0.02501");
-    }
+    Read { value: Some(value), interval, judged: Some(judged) }
 }

@@ -5,7 +5,7 @@ use hms_scenario::model::{FaultKind, Scenario};
 use hms_trial::checkers::cascades::Kind;
 use hms_trial::checkers::changes::Changes;
 use hms_trial::checkers::consensus::Consensus;
-use hms_trial::{Blockers, Incident, Outcome, Recovery, Restoration};
+use hms_trial::{Blockers, Incident, ObjectiveKind, Outcome, Recovery, Restoration};
 
 use super::optimization::Optimized;
 use super::whole::StackSample;
@@ -14,6 +14,8 @@ use super::whole::StackSample;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sample {
     pub(super) seed: u64,
+    /// In the order of [`hms_trial::DEFINITIONS`].
+    pub(super) objectives: Vec<Option<f64>>,
     /// Length of the run.
     pub(super) seconds: f64,
     pub(super) restorations: Vec<Restoration>,
@@ -49,18 +51,8 @@ pub(super) struct Sample {
     /// Alarms of every kind, and those without a cause.
     pub(super) alarms: f64,
     pub(super) false_alarms: f64,
-    pub(super) mistakes: f64,
-    pub(super) suspicions: f64,
-    pub(super) cpu: Option<f64>,
     pub(super) bytes: Option<f64>,
-    pub(super) breaker_cpu: Option<f64>,
     pub(super) stack: StackSample,
-    pub(super) whole: f64,
-    pub(super) rebuilt: f64,
-    pub(super) entries_kept: f64,
-    pub(super) entries: f64,
-    pub(super) at_once: f64,
-    pub(super) failures: f64,
     /// Degraded agents that were affected by a fault of these kinds, and those of them that
     /// recovered at the first attempt.
     pub(super) healed_failures: f64,
@@ -69,9 +61,7 @@ pub(super) struct Sample {
     /// and those of them that it repaired.
     pub(super) curable: f64,
     pub(super) curable_at_once: f64,
-    pub(super) cascades: f64,
     pub(super) spread: f64,
-    pub(super) reaction: Option<f64>,
     pub(super) consensus: Option<Consensus>,
     pub(super) changes: Changes,
     pub(super) optimized: Optimized,
@@ -85,7 +75,6 @@ impl Sample {
         let blockers = Blockers::new(&scenario.cluster, outcome);
         let length = run.duration;
         let findings = &outcome.findings;
-        let detectors = &findings.detectors;
         let overhead = &findings.overhead;
         let incidents = || outcome.incidents.iter().filter(|incident| incident.is_judged(run));
         let noticed = |incident: &Incident| incident.detection_or_worst(length);
@@ -112,11 +101,11 @@ impl Sample {
         failures_healed.sort_unstable();
         failures_healed.dedup();
         let spread = |kind: &Kind| matches!(kind, Kind::Spread(_) | Kind::Metastable);
-        let failures = findings.recoveries.failures as f64;
         let curable =
             || findings.recoveries.firsts.iter().filter(|first| !is_doomed(first, outcome));
         Sample {
             seed: seed.0,
+            objectives: outcome.objectives.iter().map(|objective| objective.value).collect(),
             seconds: run.duration.as_secs_f64(),
             restorations: outcome.restorations(run).copied().collect(),
             outages,
@@ -141,36 +130,23 @@ impl Sample {
             }),
             alarms: findings.alarms.raised() as f64,
             false_alarms: findings.alarms.wrong() as f64,
-            mistakes: detectors.mistakes as f64,
-            suspicions: detectors.suspicions as f64,
-            // If components are not measured separately, the cost of the whole stack is used, which
-            // is an upper bound.
-            cpu: overhead.by_component[Component::Health.index()].cpu,
             bytes: overhead.by_component[Component::Health.index()].bytes,
-            breaker_cpu: overhead.cpu_of(Component::Breaker),
             stack: StackSample::new(outcome, run.sample_every),
-            whole: findings.state.whole as f64,
-            rebuilt: findings.state.rebuilt as f64,
-            entries_kept: findings.state.acknowledged.saturating_sub(findings.state.lost) as f64,
-            entries: findings.state.acknowledged as f64,
-            at_once: findings
-                .recoveries
-                .first_attempt
-                .map_or(0.0, |share| (share * failures).round()),
-            failures,
             healed_failures: failures_healed.len() as f64,
             healed_at_once: failures_healed.iter().filter(|(_, _, succeeded)| *succeeded).count()
                 as f64,
             curable: curable().count() as f64,
             curable_at_once: curable().filter(|first| first.succeeded()).count() as f64,
-            cascades: findings.cascades.len() as f64,
             spread: findings.cascades.iter().filter(|cascade| spread(&cascade.kind)).count() as f64,
-            reaction: findings.breakers.reaction_max,
             consensus: findings.consensus.clone(),
             changes: findings.changes.clone().unwrap_or_default(),
             optimized: Optimized::default(),
             slos: outcome.slos.clone(),
         }
+    }
+
+    pub(super) fn objective(&self, kind: ObjectiveKind) -> Option<f64> {
+        kind.value_in(&self.objectives)
     }
 }
 

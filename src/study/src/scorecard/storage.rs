@@ -13,8 +13,8 @@ use hms_stack::Configuration;
 use hms_stack::metrics::{HistoryConfiguration, MetricsConfiguration, Series};
 
 use super::figures::Names;
-use super::reading::wilson;
 use super::{Row, SetBy, pass};
+use crate::pooling::interval_of_cases;
 use crate::verdict::{Target, judge};
 
 const VALUES: Purpose = Purpose::named("scorecard/stored-values");
@@ -60,12 +60,13 @@ pub(super) fn rows(stack: &Configuration) -> Vec<Row> {
             lower_bound: None,
             left_out: None,
             is_replaced: false,
+            objective: None,
             missed_seeds: Vec::new(),
         }
     };
     let history = history_days(&stack.history);
     let error = Target::AtMost(MetricsConfiguration::default().error);
-    let interval = Some(wilson(quick, asked));
+    let interval = Some(interval_of_cases(quick, asked));
     vec![
         row(
             "HM-S4",

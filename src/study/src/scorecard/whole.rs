@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use hms_machine::{BreakerState, Duration, Record};
 use hms_scenario::model::FaultKind;
 use hms_trial::checkers::overhead::Shares;
-use hms_trial::{Outcome, SeriesRow, TraceKind};
+use hms_trial::{ObjectiveKind, Outcome, SeriesRow, TraceKind};
 
 use super::SetBy;
 use super::figures::{Figure, Names};
@@ -77,7 +77,7 @@ pub(super) static FIGURES: [Figure; 5] = [
             label: "CPU of the whole stack / host CPU",
         },
         Target::Below(0.06),
-        Reading::Mean(|run| run.stack.cpu),
+        Reading::Objective(ObjectiveKind::OverheadCpu),
     ),
     share(
         "IN-S1",
@@ -96,7 +96,6 @@ pub(super) static FIGURES: [Figure; 5] = [
 pub(super) struct StackSample {
     failed_tests: Option<f64>,
     metrics: Option<Shares>,
-    cpu: Option<f64>,
     /// Requests that failed and that ended during faults of the stack.
     impaired: (f64, f64),
 }
@@ -119,7 +118,6 @@ impl StackSample {
         StackSample {
             failed_tests: failed_tests(outcome),
             metrics: outcome.findings.overhead.metrics,
-            cpu: outcome.findings.overhead.cpu,
             impaired: impaired.fold((0.0, 0.0), |sum, requests| {
                 (sum.0 + requests.failed as f64, sum.1 + requests.ended() as f64)
             }),

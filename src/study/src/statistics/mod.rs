@@ -62,7 +62,7 @@ pub enum Pooling {
     /// Each run counts alike.
     #[default]
     Mean,
-    /// All time is divided by all events, so a run without any event counts too.
+    /// A total is divided by a total, such as all time by all mistakes.
     Totals,
 }
 

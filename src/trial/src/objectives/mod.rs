@@ -89,6 +89,8 @@ pub enum Missing {
 pub enum Observable {
     /// A share, a rate or an amount. Runs are pooled by their mean.
     Number,
+    /// A share of cases, whose number another objective gives. Runs are pooled as all their cases.
+    ShareOf(ObjectiveKind),
     /// A time that the end of the run may cut short. Runs are pooled by their mean, which is a lower
     /// bound if any of them is censored.
     Time(Censoring),
@@ -322,11 +324,13 @@ definitions! {
         and reachable from the node that suspected them, whatever else may explain them, and \
         false alarms of the other kinds.";
     FalsePositiveShare = "false_positive_share", Ratio, MINIMISE, NoMistake, Unscaled,
+        observes Observable::ShareOf(ObjectiveKind::Suspicions),
         loophole "suspecting a dead host again and again" => FalsePositives,
         "Suspicions of hosts that were up, running and reachable from the node that suspected them \
         / suspicions. It judges the failure detectors only; other kinds of alarm count in \
         false_positives.";
     StateKept = "state_kept", Ratio, MAXIMISE, NothingToRepair, Unscaled,
+        observes Observable::ShareOf(ObjectiveKind::EntriesAtStake),
         loophole "restarting healthy replicas" => NeedlessRecoveries,
         "Acknowledged journal entries still there when state was rebuilt / entries acknowledged \
         before, whole run.";
@@ -356,6 +360,7 @@ definitions! {
         "Faults that were mitigated or caused no outage / (faults + outages with other causes that \
         never ended).";
     FirstAttempt = "first_attempt", Ratio, MAXIMISE, NothingToRepair, Unscaled,
+        observes Observable::ShareOf(ObjectiveKind::FailuresTreated),
         loophole "restarting healthy replicas" => NeedlessRecoveries,
         "Replica failures repaired by the first recovery action, as verified by the stack and by a \
         successful request / replica failures for which there was a recovery action, whole run.";
@@ -386,6 +391,7 @@ definitions! {
     StateLost = "state_lost", Count, MINIMISE, Never, Unscaled,
         "Acknowledged journal entries that were gone when state was rebuilt, whole run.";
     StateWhole = "state_whole", Ratio, MAXIMISE, NothingToRepair, Unscaled,
+        observes Observable::ShareOf(ObjectiveKind::Rebuilds),
         loophole "restarting healthy replicas" => NeedlessRecoveries,
         "Starts after which all acknowledged entries were still there / starts of replicas that \
         had acknowledged some, whole run.";
@@ -493,6 +499,20 @@ definitions! {
         "Pushes that were refused before any node had them, whole run; null without a push.";
     PushesRolledBack = "pushes_rolled_back", Count, MINIMISE, NoOccasion, Unscaled,
         "Pushes whose rollback has begun, whole run; null without a push.";
+    Suspicions = "suspicions", Count, MINIMISE, NoOccasion, Unscaled,
+        loophole "detecting less" => Detected,
+        "Suspicions of hosts, right or wrong: the cases of false_positive_share.";
+    FailuresTreated = "failures_treated", Count, MINIMISE, NoOccasion, Unscaled,
+        loophole "repairing less" => Recovered,
+        "Replica failures for which there was a recovery action, whole run: the cases of \
+        first_attempt.";
+    Rebuilds = "rebuilds", Count, MINIMISE, NoOccasion, Unscaled,
+        loophole "repairing less" => Recovered,
+        "Starts of replicas that had acknowledged journal entries, whole run: the cases of \
+        state_whole.";
+    EntriesAtStake = "entries_at_stake", Count, MINIMISE, NoOccasion, Unscaled,
+        loophole "repairing less" => Recovered,
+        "Journal entries that were acknowledged before such starts: the cases of state_kept.";
 }
 
 /// Reads all objectives off a run.
