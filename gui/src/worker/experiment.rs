@@ -66,11 +66,13 @@ fn seconds_left(started: Instant, ended: usize, missing: usize) -> Option<f64> {
 }
 
 fn results(folder: &Path) -> Result<Results, Box<dyn Error>> {
-    if !hms_search::algorithm_study::is_in(folder) {
+    if !hms_search::compare::variants::is_in(folder) {
         return Ok(Results::Sweep(Arc::new(Snapshot::read(folder)?)));
     }
-    let charts =
-        hms_search::algorithm_study::charts(folder)?.into_iter().map(|(_, chart)| chart).collect();
+    let charts = hms_search::compare::variants::charts(folder)?
+        .into_iter()
+        .map(|(_, chart)| chart)
+        .collect();
     let report = read_text(&folder.join(hms_search::REPORT))?;
     let headline = report.split("\n\n").nth(1).unwrap_or_default().to_owned();
     Ok(Results::Algorithms { folder: folder.to_owned(), headline, charts })

@@ -6,9 +6,8 @@ use thiserror::Error;
 
 use hms_inputs::shell::quoted;
 use hms_results::{ResultsError, Table, check_table};
-use hms_search::{
-    CURVES, FAULTS, FRONT, GENERATIONS, HISTORY, RESULT_FILE, VERDICT, algorithm_study,
-};
+use hms_search::compare::variants;
+use hms_search::{CURVES, FAULTS, FRONT, GENERATIONS, HISTORY, RESULT_FILE, VERDICT};
 use hms_study::campaign;
 
 /// File that every sweep has from its beginning.
@@ -89,7 +88,7 @@ impl FolderKind {
     pub fn of(folder: &Path) -> FolderKind {
         match (folder.join(SWEEP).is_file(), folder.join(SEARCH).is_file()) {
             (true, _) => FolderKind::Sweep,
-            (false, true) if algorithm_study::is_in(folder) => FolderKind::Algorithms,
+            (false, true) if variants::is_in(folder) => FolderKind::Algorithms,
             (false, true) => FolderKind::Search,
             (false, false) => FolderKind::Run,
         }
@@ -106,7 +105,7 @@ impl FolderKind {
                 named(&[campaign::RUNS, campaign::INCIDENTS, campaign::CONFIGURATIONS])
             }
             FolderKind::Search => named(&[HISTORY, GENERATIONS, FRONT, VERDICT, CURVES, FAULTS]),
-            FolderKind::Algorithms => named(&[algorithm_study::LEADERS]),
+            FolderKind::Algorithms => named(&[variants::LEADERS]),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use hms_inputs::parameters::number;
 use hms_machine::Seed;
-use hms_search::benchmark::{Answer, Candidate, PROBLEMS, Problem, Testbed};
+use hms_search::compare::benchmark::{Answer, Candidate, PROBLEMS, Problem, Testbed};
 use hms_search::{Cache, Gene, Request};
 use hms_study::outcomes::Table;
 use pyo3::prelude::*;

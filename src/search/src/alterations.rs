@@ -6,7 +6,7 @@ use hms_machine::{Duration, Seed};
 use hms_scenario::model::{Arrivals, Scenario, Service};
 use toml::{Table, Value};
 
-use crate::goals::evaluator::NamedScenario;
+use crate::goals::combination::NamedScenario;
 
 /// If a campaign has no more scenarios than this, all are altered in every way; otherwise each way
 /// is applied to this many.

@@ -10,12 +10,12 @@
 //! | `campaign`, `genes` | read a campaign's file; the settings that a search may change |
 //! | `plan` | decides once which cases, sizes, methods and stages a search has |
 //! | `rating` | runs candidates in the table of outcomes, and ranks them by objectives, prices, limits and hazards |
-//! | `stages` | evolve, choose, guard, confirm, explain; for campaigns also the presets and the analysis |
+//! | `stages` | evolve, choose, guard, confirm, explain; the contest with presets, and the analysis |
 //! | `result` | the files of a result, and their readers |
 //! | `run`, `pick`, `storage` | a plan in its folder: lock, log of trials, progress |
 //! | `stress` | the search for faults that a stack does not survive |
-//! | `algorithm_study` | several algorithms on one campaign, judged as in the benchmark |
-//! | `problem`, `benchmark` | genes and trials for other optimizers; frozen problems on which to compare them |
+//! | `compare` | runs several searches, and judges them on the same fresh seeds; the benchmark is one use |
+//! | `problem` | genes and trials for other optimizers |
 //!
 //! Start with [`SearchPlan::new`], then read [`tune`] and the table in `stages`. They use these words:
 //!
@@ -38,10 +38,9 @@
 //! workers, interruptions or the content of the cache. Only a time limit makes it depend on the
 //! machine. No configuration runs twice on the same seed.
 
-pub mod algorithm_study;
 mod alterations;
-pub mod benchmark;
 mod campaign;
+pub mod compare;
 mod genes;
 mod goals;
 mod pick;
@@ -65,7 +64,7 @@ pub use campaign::settings::{Baselines, Settings};
 pub use campaign::{CampaignError, CampaignPhase, SearchCampaign, load, reference, schema};
 pub use genes::space::Gene;
 pub use genes::{Genes, Range};
-pub use goals::evaluator::{Combination, NamedScenario};
+pub use goals::combination::{Combination, NamedScenario};
 pub use goals::figures::{Figures, Healing};
 pub use goals::limits::Constraint;
 pub use goals::objective::Objective;
@@ -89,13 +88,8 @@ pub use result::launch::Launch;
 pub use result::recommendation::{Recommendation, Verdict};
 pub use result::sections::{confirmed, share};
 pub use result::{charts, folder, summary};
-pub use run::{SearchOptions, tune};
-pub use stages::analysis::contenders::{BASE, Contender, HeldOutVerdict};
-pub use stages::analysis::control::Progress;
-pub use stages::analysis::early_stopping::{
-    EarlyStoppingComparison, EarlyStoppingOptions, EarlyStoppingRound, SearchOutcome,
-    compare_early_stopping,
-};
+pub use run::{SearchOptions, compare_variants, tune};
+pub use stages::analysis::contenders::{BASE, Contender, Role};
 pub use stages::analysis::pilot::{Advice, CLAIM, Pilot, pilot};
 pub use stages::answer::study::{BEST, RECOMMENDED, REPORT, SO_FAR, Study};
 pub use stages::answer::{Dropped, Effort, Row, SearchResult};

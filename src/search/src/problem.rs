@@ -12,11 +12,13 @@ use hms_machine::Seed;
 use hms_stack::Configuration;
 use hms_study::outcomes::Table;
 
-use crate::{Cache, SearchCampaign};
+use crate::rating::trials::Trials;
+use crate::{Cache, SearchCampaign, SearchPlan};
 
 /// A campaign with the trials that were run for it.
 pub struct Problem {
     campaign: SearchCampaign,
+    plan: SearchPlan,
     cache: Cache,
 }
 
@@ -40,7 +42,8 @@ impl Problem {
                 gene.setting.name
             ));
         }
-        Ok(Problem { campaign, cache: Cache::new() })
+        let plan = SearchPlan::of_campaign(&campaign, false).map_err(|error| error.to_string())?;
+        Ok(Problem { campaign, plan, cache: Cache::new() })
     }
 
     /// The campaign.
@@ -87,9 +90,8 @@ impl Problem {
     ) -> Result<Vec<Evaluation>, String> {
         let watch = |_| go_on();
         let table = Table::new(&self.cache, jobs, &watch).map_err(|error| error.to_string())?;
-        let evaluator = self.campaign.evaluator(&table);
-        let by_configuration = evaluator
-            .and_then(|evaluator| evaluator.measure(configurations, seeds))
+        let by_configuration = Trials::in_phase(&self.plan, &table, 0)
+            .and_then(|trials| trials.measure(configurations, seeds))
             .map_err(|stopped| stopped.to_string())?;
         Ok(by_configuration
             .iter()

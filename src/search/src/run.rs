@@ -9,6 +9,8 @@ use hms_study::cache::{Cache, ProgramId};
 use hms_study::outcomes::{Allowance, Size, Table, Workers};
 use hms_study::trials::Step;
 
+use crate::compare::references;
+use crate::compare::variants::{self, Ranking};
 use crate::plan::pace::{self, Pace};
 use crate::plan::seeds::Sample;
 use crate::plan::{SearchError, SearchPlan};
@@ -51,7 +53,7 @@ pub struct SearchOptions<'a> {
 /// # Errors
 /// [`SearchError`]; after [`EvolveError::Stopped`] the same call continues the search.
 pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResult, SearchError> {
-    if plan.campaign().is_some_and(|campaign| campaign.compared.is_some()) {
+    if plan.compared().is_some() {
         let refusal = "this campaign compares algorithms: run it with `hms evolve`";
         return Err(SearchError::Request(refusal.to_owned()));
     }
@@ -67,9 +69,8 @@ pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResu
         check_workers(&table).and(refusal)?;
     }
 
-    let campaign = plan.campaign().map(|campaign| campaign.text.as_str());
     inheritance::take_over(options.out, plan, options.opening).map_err(EvolveError::from)?;
-    let folder = Folder::take(&plan.identity(), campaign, options.out, options.opening)?;
+    let folder = Folder::take(&plan.identity(), plan.text(), options.out, options.opening)?;
     files::begin(&folder.path, plan).map_err(EvolveError::from)?;
     let inherited = inheritance::inherited(&folder.path, plan, options.opening)?;
 
@@ -82,7 +83,12 @@ pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResu
         let mut run = run.ok_or(EvolveError::BudgetSpent)?;
         run.search.queue(inherited.iter().flat_map(|changes| with_parts(&plan.space, changes)));
 
-        let performed = run.perform(&plan.stages);
+        let mut performed = run.perform(&plan.stages);
+        if let (Ok(()), Some(which), None) = (&performed, plan.analysis, options.time) {
+            performed = run.analyze(|analyst| {
+                Ok((references::methods(analyst, which)?, references::fresh_searches(analyst)?))
+            });
+        }
         if performed.is_err() && run.result.is_none() {
             report = run.report_so_far();
         }
@@ -104,6 +110,53 @@ pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResu
         }
         result => result,
     }
+}
+
+/// Runs all searches of a plan that [compares](SearchPlan::compared) algorithms, and writes their
+/// folder. `count` is called after each search.
+///
+/// # Errors
+/// [`SearchError`]; after [`EvolveError::Stopped`] the same call continues.
+///
+/// # Panics
+/// If the plan compares nothing.
+pub fn compare_variants(
+    plan: &SearchPlan,
+    options: &SearchOptions<'_>,
+    count: &dyn Fn(),
+) -> Result<Ranking, SearchError> {
+    let compared = plan.compared().expect("the plan lists algorithms");
+    let folder = Folder::take(&plan.identity(), plan.text(), options.out, options.opening)?;
+    files::begin(&folder.path, plan).map_err(EvolveError::from)?;
+
+    let (ranking, _) = with_trials(&folder.path, options, |table| {
+        variants::compare(plan, compared, table, &folder.path, count)
+    })?;
+    ranking.map_err(|error| match error {
+        SearchError::Folder(EvolveError::Interrupted) => {
+            EvolveError::Stopped { folder: folder.path, best: None, report: None }.into()
+        }
+        error => error,
+    })
+}
+
+/// Does some work with the log of trials in a folder. Also returns how many ran, and how many were known.
+fn with_trials<T>(
+    folder: &Path,
+    options: &SearchOptions<'_>,
+    work: impl for<'a> FnOnce(&'a Table<'a>) -> T,
+) -> Result<(T, (u64, u64)), SearchError> {
+    let cache = Cache::open(&folder.join(TRIAL_LOG), &ProgramId::here(options.build))
+        .map_err(EvolveError::from)?;
+    let table = table(&cache, options)?;
+    let found = work(&table);
+
+    // Work that was interrupted relies on the log, so a failure to write it comes first.
+    if let Some(error) = cache.take_error() {
+        return Err(EvolveError::from(error).into());
+    }
+    check_workers(&table)?;
+    Ok((found, cache.computed_and_known()))
 }
 
 /// Says how long a search will take, unless it is short, and refuses a time limit that is too short.
@@ -214,15 +267,12 @@ fn record(folder: &Path, run: &Run<'_>) -> Result<(), EvolveError> {
     Ok(tables::write_search(folder, run.plan, run.trials.criteria(), &run.course)?)
 }
 
-pub(crate) fn table<'a>(
-    cache: &'a Cache,
-    options: &SearchOptions<'a>,
-) -> Result<Table<'a>, EvolveError> {
+fn table<'a>(cache: &'a Cache, options: &SearchOptions<'a>) -> Result<Table<'a>, EvolveError> {
     let threads = options.workers.map_or(options.jobs, Workers::slots);
     Ok(Table::new(cache, threads, options.watch)?.with_workers(options.workers))
 }
 
-pub(crate) fn check_workers(table: &Table<'_>) -> Result<(), SearchError> {
+fn check_workers(table: &Table<'_>) -> Result<(), SearchError> {
     table.workers_error().map_or(Ok(()), |why| Err(SearchError::Workers(why.to_owned())))
 }
 

@@ -11,7 +11,7 @@ use hms_inputs::parameters::{number, parameters};
 use hms_inputs::{Inputs, Paths};
 use hms_lab::export::{self, Draft, System};
 use hms_machine::{Draw, Purpose, Seed, ServiceId, Streams};
-use hms_search::benchmark::Candidate;
+use hms_search::compare::benchmark::Candidate;
 use hms_search::{Applied, Finding, Gene, Recommendation, Request, SearchPlan, Verdict};
 use hms_stack::overrides::CallNames;
 use hms_stack::{Configuration, Value};

@@ -31,7 +31,7 @@ const FILES: [(&str, &str); 10] = [
     ("Configurations", CONFIGURATIONS),
     ("Runs", RUNS),
     ("Incidents of all runs", INCIDENTS),
-    ("Leaders", hms_search::algorithm_study::LEADERS),
+    ("Leaders", hms_search::compare::variants::LEADERS),
 ];
 
 pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {

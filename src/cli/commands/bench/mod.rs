@@ -11,9 +11,11 @@ use hms_evolve::proof::bootstrap::Interval;
 use hms_evolve::testing::bench::Row;
 use hms_inputs::shell::quoted;
 use hms_machine::Seed;
-use hms_search::{
-    EarlyStoppingComparison, EarlyStoppingOptions, EarlyStoppingRound, EvolveError, SearchOutcome,
+use hms_search::compare::early_stopping::{
+    EarlyStoppingComparison, EarlyStoppingOptions, EarlyStoppingRound, compare_early_stopping,
 };
+use hms_search::compare::{Progress, Searched};
+use hms_search::{EvolveError, SearchError, SearchPlan};
 use hms_verify::bench::{self, Figure};
 use serde_json::json;
 
@@ -171,7 +173,7 @@ fn races(arguments: &RaceArguments) -> Result<(), Failure> {
         (0..arguments.roots).map(|offset| Seed(first.wrapping_add(offset))).collect();
     interrupt::listen()?;
     let at = std::cell::Cell::new(None);
-    let show = |root: Seed, raced: bool, progress: hms_search::Progress| {
+    let show = |root: Seed, raced: bool, progress: Progress| {
         let now = Some((root, raced, progress.generation));
         if at.replace(now) != now {
             let how = if raced { "with early stopping" } else { "complete" };
@@ -196,17 +198,20 @@ fn races(arguments: &RaceArguments) -> Result<(), Failure> {
     } else {
         "nothing was saved"
     };
-    let found =
-        hms_search::compare_early_stopping(&plan, options).map_err(|error| match error {
-            EvolveError::Interrupted => Failure::Interrupted(format!("{error}: {kept}")),
+    let found = compare_early_stopping(&SearchPlan::of_campaign(&plan, false)?, options).map_err(
+        |error| match error {
+            SearchError::Folder(EvolveError::Interrupted) => {
+                Failure::Interrupted(format!("{error}: {kept}"))
+            }
             error => error.into(),
-        })?;
+        },
+    )?;
     let equal = found.improvement.is_some_and(|interval| interval.low >= -WORSE_MAX);
     if arguments.json {
         let ends = |found: Option<Interval>| {
             json!(found.map(|found| [found.estimate, found.low, found.high]))
         };
-        let side = |side: &SearchOutcome| json!({ "trials": side.trials, "generations": side.generations, "loss": side.loss, "violation": side.violation });
+        let side = |side: &Searched| json!({ "trials": side.progress.trials, "generations": side.progress.generation, "loss": side.loss(), "violation": side.evaluation.violation() });
         let round = |round: &EarlyStoppingRound| json!({ "root": round.master_seed.0, "root_text": round.master_seed.0.to_string(), "raced": side(&round.stopping), "whole": side(&round.complete), "base": round.base, "improvement": ends(round.improvement) });
         output::print_json(&json!({
             "campaign": plan.name, "share": arguments.share, "held_out": plan.settings.held_out, "times": found.times(), "improvement": ends(found.improvement),
@@ -232,11 +237,12 @@ fn next(command: &str, json: bool) {
 fn raced(found: &EarlyStoppingComparison, (allowed, held_out): (f64, u64), equal: bool) -> String {
     let share = |found| hms_search::share(&found);
 
-    let loss = |side: &SearchOutcome| {
-        let broken = if side.violation > 0.0 { " (violates a constraint)" } else { "" };
-        side.loss.map_or_else(|| "–".to_owned(), |loss| format!("{loss:.4}{broken}"))
+    let loss = |side: &Searched| {
+        let broken =
+            if side.evaluation.violation() > 0.0 { " (violates a constraint)" } else { "" };
+        side.loss().map_or_else(|| "–".to_owned(), |loss| format!("{loss:.4}{broken}"))
     };
-    let size = |side: &SearchOutcome| format!("{} ({})", side.trials, side.generations);
+    let size = |side: &Searched| format!("{} ({})", side.progress.trials, side.progress.generation);
     let mut table = Table::new();
     table.load_style(NOTHING).set_header([
         "master seed",
@@ -253,7 +259,11 @@ fn raced(found: &EarlyStoppingComparison, (allowed, held_out): (f64, u64), equal
             round.master_seed.0.to_string(),
             size(&round.stopping),
             size(&round.complete),
-            format!("{:.2}", round.complete.trials as f64 / round.stopping.trials.max(1) as f64),
+            format!(
+                "{:.2}",
+                round.complete.progress.trials as f64
+                    / round.stopping.progress.trials.max(1) as f64
+            ),
             round.base.map_or_else(|| "–".to_owned(), |loss| format!("{loss:.4}")),
             loss(&round.stopping),
             loss(&round.complete),

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use comfy_table::Table;
 use comfy_table::presets::NOTHING;
-use hms_search::benchmark::{self, Method, Options, PROBLEMS, Part, Problem, Row, Rule};
+use hms_search::compare::benchmark::{self, Method, Options, PROBLEMS, Part, Problem, Row, Rule};
 use hms_search::{EvolveError, SearchError};
 use serde_json::json;
 

@@ -4,6 +4,7 @@
 mod algorithms;
 mod campaign;
 mod scenario;
+mod study;
 
 use std::path::PathBuf;
 
@@ -49,7 +50,7 @@ Exit codes: 0 ok, 1 a file is damaged or nothing was chosen, 2 a file or flag is
   setbacks: [{ condition, figure, entry, baseline, changed, severity, is_significant }], dropped: [{ changes, setback }], earlier_verdicts,
   front: [{ point, values, chosen, changes, setback (of a bolder answer),
     second_replicas: { services, pods_today, seeds, outcome, warnings } (of one with more replicas) }], front_baseline (on validation seeds), left_out, misses_slos, next_steps, request,
-  ended, generations, candidates, trials, trials_run, out, wall_seconds
+  ended, generations, candidates, trials, trials_run, out, wall_seconds; with --analyze also baselines, finalists and elsewhere, as below
 For a campaign:
   campaign, out, hash, ended (null: the time was up), generations, evaluations, trials, trials_saved,
   trials_without_racing, trials_run, trials_known, wall_seconds, answer (the object of a scenario),
@@ -147,7 +148,7 @@ pub(crate) struct Arguments {
     fresh: bool,
     #[command(flatten)]
     time: TimeArguments,
-    /// After the verdict of a campaign, analyzes its winner and runs the reference methods: random
+    /// After the verdict, analyzes the winner and runs the reference methods: random
     /// search, and changing switches one by one. This takes several times as long.
     #[arg(long, hide_short_help = true, conflicts_with_all = ["minutes", "dry_run", "pilot"])]
     analyze: bool,
@@ -163,7 +164,7 @@ pub(crate) struct Arguments {
     /// Shows the search space, and runs nothing.
     #[arg(long, conflicts_with_all = ["out", "resume", "fresh", "baselines", "no_baselines"])]
     dry_run: bool,
-    /// Runs a few trials to estimate the campaign's cost and statistical power.
+    /// Runs a few trials to estimate the search's cost and statistical power.
     #[arg(long, hide_short_help = true, conflicts_with_all = ["dry_run", "out", "resume", "fresh", "baselines", "no_baselines"])]
     pilot: bool,
     /// Prints one JSON object.
@@ -179,17 +180,6 @@ enum Engine {
 }
 
 impl Arguments {
-    /// Rejects the flags that only the search of a campaign has.
-    fn reject_flags_of_campaigns(&self) -> Result<(), Failure> {
-        let flags =
-            [("--analyze", self.analyze), ("--baselines", self.baselines), ("--pilot", self.pilot)];
-        reject_flags(
-            &flags,
-            "is for campaigns, and this is a scenario: leave it out, or write a campaign (`hms \
-             init --list`)",
-        )
-    }
-
     /// Rejects the flags that only the search of a scenario has.
     fn reject_flags_of_scenarios(&self) -> Result<(), Failure> {
         let flags = [

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use hms_inputs::shell::quoted;
 use hms_inputs::{Inputs, Paths};
-use hms_lab::evolve::Options;
 use hms_lab::evolve::scenario::{self, Event, Outcome};
+use hms_lab::evolve::{Options, Start};
 use hms_lab::export::System;
 use hms_machine::Seed;
 use hms_machine::format::grouped;
@@ -20,7 +20,7 @@ use hms_search::{
 use hms_trial::Detail;
 use serde_json::json;
 
-use super::{Arguments, Engine};
+use super::{Arguments, Engine, study};
 use crate::failure::Failure;
 use crate::host::{self, RayCluster};
 use crate::input_arguments::warn_of_ineffective_settings;
@@ -62,7 +62,6 @@ impl From<scenario::Error> for Failure {
 
 /// Optimizes the scenario in `file`.
 pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
-    arguments.reject_flags_of_campaigns()?;
     let time_limit = TimeLimit::new(&arguments.time);
     let stack = arguments.from.as_deref().map(built_in::stack).transpose()?;
     let paths = Paths { scenario: file, stack: stack.as_deref(), overrides: &arguments.overrides };
@@ -80,25 +79,57 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
         allow_duplicate_writes: arguments.allow_duplicate_writes,
     };
     let mut plan = SearchPlan::new(&inputs, &baseline, &request)?;
-    if let Some(folder) = &arguments.warm_start {
-        warm_start(&mut plan, folder)?;
-    }
-    warn_of_plan(&plan);
+    adjust(&mut plan, arguments)?;
     if arguments.dry_run {
         return dry_run(&plan, arguments.json);
     }
-    let outcome =
-        search(arguments, &prepare(arguments, time_limit)?, &size(&plan), |options, show| {
-            scenario::run(&plan, options, show, &interrupt::is_requested)
-        })?;
-    finish(arguments, &outcome, &summary(&outcome.answer), Some(&built_in::argument(file)))
+    let introduction = size(&plan);
+    carry_out(arguments, plan, time_limit, &introduction, Some(&built_in::argument(file)))
 }
 
-pub(super) fn warn_of_plan(plan: &SearchPlan) {
+/// Runs a plan or its pilot, and prints the result. `scenario` is for the commands that come next.
+pub(super) fn carry_out(
+    arguments: &Arguments,
+    mut plan: SearchPlan,
+    time_limit: TimeLimit,
+    introduction: &str,
+    scenario: Option<&str>,
+) -> Result<(), Failure> {
+    if arguments.pilot {
+        return study::pilot(&plan, introduction, arguments);
+    }
+    // People get the verdict before the analysis, which takes several times as long.
+    plan.analysis = arguments.analysis().filter(|_| arguments.json);
+    let prepared = prepare(arguments, time_limit)?;
+    let stop = &interrupt::is_requested;
+    let mut outcome = search(arguments, &prepared, introduction, |options, show| {
+        scenario::run(&plan, options, show, stop)
+    })?;
+    let mut text = summary(&outcome.answer) + &study::contenders(&outcome.answer);
+
+    if plan.analysis != arguments.analysis() && prepared.0.deadline.is_none() {
+        output::print(&text)?;
+        plan.analysis = arguments.analysis();
+        let out = Some(outcome.answer.folder);
+        outcome = search(arguments, &prepared, "", |options, show| {
+            let options = Options { out, start: Start::Resume, ..options.clone() };
+            scenario::run(&plan, &options, show, stop)
+        })?;
+        text = outcome.answer.study.iter().map(study::analysis_summary).collect();
+    }
+    finish(arguments, &outcome, &text, scenario)
+}
+
+/// Gives a plan its warm start, and warns of what is wrong with it.
+pub(super) fn adjust(plan: &mut SearchPlan, arguments: &Arguments) -> Result<(), Failure> {
+    if let Some(folder) = &arguments.warm_start {
+        warm_start(plan, folder)?;
+    }
     let warnings = plan.start_warning().into_iter().chain(plan.budget_warning());
     for warning in warnings.chain(plan.loophole_warnings()) {
         output::hint(&format!("warning: {warning}"));
     }
+    Ok(())
 }
 
 /// Confirms the point of `--point`.
@@ -123,7 +154,7 @@ pub(super) fn prepare(
 }
 
 /// Does the work with a bar, after the message `plan`.
-pub(super) fn search(
+fn search(
     arguments: &Arguments,
     (options, time_limit): &(Options, TimeLimit),
     plan: &str,
@@ -147,7 +178,7 @@ pub(super) fn search(
 }
 
 /// Prints the JSON object, or else `text` and the commands that are useful next.
-pub(super) fn finish(
+fn finish(
     arguments: &Arguments,
     outcome: &Outcome,
     text: &str,
@@ -164,7 +195,7 @@ pub(super) fn finish(
 }
 
 /// Has the search begin with the changes of the search in `folder`.
-pub(super) fn warm_start(plan: &mut SearchPlan, folder: &Path) -> Result<(), Failure> {
+fn warm_start(plan: &mut SearchPlan, folder: &Path) -> Result<(), Failure> {
     let stored = StoredResult::read(folder).map_err(|error| Failure::Invalid(error.to_string()))?;
     let stored = stored.ok_or_else(|| {
         Failure::Invalid(format!(
@@ -222,7 +253,7 @@ pub(super) fn table(rows: &[Vec<String>]) -> String {
 }
 
 /// The result on one screen: the gain, the changes and their price. The report has the rest.
-pub(super) fn summary(answer: &SearchResult) -> String {
+fn summary(answer: &SearchResult) -> String {
     let mut text = String::from("\n");
     for warning in answer.warnings() {
         let _ = writeln!(text, "{}", paint(Style::Bad, &format!("Warning: {warning}")));

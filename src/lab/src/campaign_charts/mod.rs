@@ -10,7 +10,8 @@ use std::path::Path;
 use hms_results::plots::{Chart, ChartCurve};
 use hms_results::{Columns, ResultsError, Role};
 use hms_search::charts::Charts;
-use hms_search::{FRONT, GENERATIONS, NoRecommendation, algorithm_study, folder};
+use hms_search::compare::variants;
+use hms_search::{FRONT, GENERATIONS, NoRecommendation, folder};
 
 pub use self::choice::{Axes, ChartError};
 pub use self::sweep::{SweepChart, sweep_charts, sweep_charts_with, sweep_objectives};
@@ -23,8 +24,8 @@ pub type NamedChart = (String, Chart);
 /// # Errors
 /// If a table cannot be read.
 pub fn search_charts(folder: &Path, title: &str) -> Result<Vec<NamedChart>, SearchChartsError> {
-    if algorithm_study::is_in(folder) {
-        return Ok(algorithm_study::charts(folder)?);
+    if variants::is_in(folder) {
+        return Ok(variants::charts(folder)?);
     }
     let charts = if folder::is_in(folder) { Charts::read(folder)? } else { None };
     let Some(charts) = charts else { return Ok(earlier_charts(folder, title)?) };

@@ -1,46 +1,48 @@
-//! The result of a campaign's search as JSON.
+//! The result of a search as JSON. A campaign has keys of its own.
 
 use hms_search::analysis::{Analysis, Baseline, OtherScenario, ScenarioResult, UNCONFIRMED_FROM};
 use hms_search::summary::Advice;
-use hms_search::{Change, SearchEnd, SearchResult};
-use hms_search::{SearchCampaign, Study};
+use hms_search::{Change, Contender, SearchEnd, SearchResult, Study};
 use serde_json::{Map, Value, json};
 
-pub(super) fn to_json(result: &SearchResult, study: &Study) -> Value {
-    let plan = &study.campaign;
-    let verdict = &study.verdict;
-    let chosen = |place: usize| {
-        let contender = &verdict.contenders[place];
-        let objectives: Map<String, Value> = plan
-            .goals
-            .targets
-            .iter()
-            .zip(&contender.evaluation.objectives)
+pub(super) fn to_json(result: &SearchResult) -> Value {
+    let Some(study) = &result.study else { return result.to_json() };
+    let mut object = match &study.campaign {
+        Some(name) => of_campaign(name, result, study),
+        None => result.to_json(),
+    };
+    object["baselines"] = study.references().iter().map(|found| baseline(study, found)).collect();
+    object["finalists"] = json!(study.analysis.as_ref().map(finalists));
+    let elsewhere = study.other_scenarios.iter();
+    object["elsewhere"] = elsewhere.map(|condition| other_condition(study, condition)).collect();
+    object
+}
+
+fn of_campaign(name: &str, result: &SearchResult, study: &Study) -> Value {
+    let targets = &study.goals.targets;
+    let chosen = |(place, contender): (usize, &Contender)| {
+        let objectives: Map<String, Value> = (targets.iter().zip(&contender.evaluation.objectives))
             .map(|(target, loss)| {
-                (
-                    target.name.clone(),
-                    json!({ "unit": target.unit(), "value": target.shown(*loss) }),
-                )
+                let value = json!({ "unit": target.unit(), "value": target.shown(*loss) });
+                (target.name.clone(), value)
             })
             .collect();
-        let against: Vec<Value> = verdict
-            .comparisons
-            .iter()
-            .filter(|comparison| comparison.chosen == place)
-            .map(|comparison| {
+        let mut against = Vec::new();
+        for rival in &study.contenders[study.choices().len()..] {
+            against.extend(targets.iter().zip(&rival.challenges[place]).map(|(target, found)| {
                 json!({
-                    "baseline": verdict.contenders[comparison.baseline].name,
-                    "objective": plan.goals.targets[comparison.target].name,
-                    "improvement": comparison.improvement.map(|found| found.estimate),
-                    "low": comparison.improvement.map(|found| found.low),
-                    "high": comparison.improvement.map(|found| found.high),
-                    "finding": comparison.finding(),
-                    "p": comparison.p,
-                    "p_corrected": comparison.p_corrected,
-                    "pairs": comparison.pairs,
+                    "baseline": rival.name,
+                    "objective": target.name,
+                    "improvement": found.improvement.map(|gain| gain.estimate),
+                    "low": found.improvement.map(|gain| gain.low),
+                    "high": found.improvement.map(|gain| gain.high),
+                    "finding": found.finding(),
+                    "p": found.p,
+                    "p_corrected": found.p_corrected,
+                    "pairs": found.pairs,
                 })
-            })
-            .collect();
+            }));
+        }
         let file = result.folder.join(hms_search::BEST).join(format!("{}.toml", contender.name));
         json!({
             "name": contender.name,
@@ -50,17 +52,13 @@ pub(super) fn to_json(result: &SearchResult, study: &Study) -> Value {
             "against": against,
         })
     };
-    let baselines: Value =
-        study.references().iter().map(|reference| baseline(plan, reference)).collect();
-    let elsewhere: Value =
-        study.other_scenarios.iter().map(|condition| other_condition(plan, condition)).collect();
     let ended = match result.effort.ended {
         SearchEnd::Time => Value::Null,
         SearchEnd::Converged => json!("plateau"),
         end @ (SearchEnd::Trials | SearchEnd::Generations | SearchEnd::Target) => json!(end),
     };
     json!({
-        "campaign": plan.name,
+        "campaign": name,
         "hash": study.hash,
         "ended": ended,
         "generations": result.effort.generations,
@@ -69,14 +67,11 @@ pub(super) fn to_json(result: &SearchResult, study: &Study) -> Value {
         "trials_saved": study.trials_saved,
         "trials_without_racing": study.trials_without_racing,
         "trials_known": study.trials_known,
-        "chosen": (0..verdict.chosen).map(chosen).collect::<Value>(),
-        "baseline": verdict.baseline().name,
+        "chosen": study.choices().iter().enumerate().map(chosen).collect::<Value>(),
+        "baseline": study.baseline().name,
         "headlines": result.headlines(),
         "warnings": result.warnings(),
         "recommended": recommended(result, study),
-        "baselines": baselines,
-        "finalists": study.analysis.as_ref().map(finalists),
-        "elsewhere": elsewhere,
         "answer": result.to_json(),
     })
 }
@@ -106,8 +101,8 @@ fn recommended(result: &SearchResult, study: &Study) -> Value {
     })
 }
 
-fn baseline(plan: &SearchCampaign, reference: &Baseline) -> Value {
-    let against: Vec<Value> = plan
+fn baseline(study: &Study, reference: &Baseline) -> Value {
+    let against: Vec<Value> = study
         .goals
         .targets
         .iter()
@@ -124,10 +119,10 @@ fn baseline(plan: &SearchCampaign, reference: &Baseline) -> Value {
     json!({ "name": reference.name, "trials": reference.trials, "winner_against_it": against })
 }
 
-fn other_condition(plan: &SearchCampaign, condition: &OtherScenario) -> Value {
+fn other_condition(study: &Study, condition: &OtherScenario) -> Value {
     let others = condition.others.iter().map(|result| {
         let mut object = figures(result);
-        object["fails"] = json!(condition.warning(&result.name, plan.baseline_phrase()));
+        object["fails"] = json!(condition.warning(&result.name, study.baseline_phrase()));
         object
     });
     // `default` is the earlier name of `baseline`.

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_search::Opening;
-use hms_search::algorithm_study::{self, Ranking};
+use hms_search::compare::variants::Ranking;
 use hms_search::{
     Pick, SearchError, SearchOptions, SearchPlan, SearchProgress, SearchResult, tune,
 };
@@ -45,10 +45,7 @@ pub struct Outcome {
 impl Outcome {
     /// The object of `hms evolve --json`.
     pub fn to_json(&self) -> Value {
-        let mut object = match &self.answer.study {
-            Some(study) => report::to_json(&self.answer, study),
-            None => self.answer.to_json(),
-        };
+        let mut object = report::to_json(&self.answer);
         object["out"] = json!(self.answer.folder);
         object["trials_run"] = json!(self.answer.trials_run);
         object["wall_seconds"] = json!(self.wall.as_secs_f64());
@@ -102,7 +99,7 @@ pub fn compare_algorithms(
     stop: Stop<'_>,
 ) -> Result<Ranking, Error> {
     cost::check(plan.scenarios(), usize::MAX, options.jobs)?;
-    let work = |options: &SearchOptions<'_>| algorithm_study::run(plan, options, count);
+    let work = |options: &SearchOptions<'_>| hms_search::compare_variants(plan, options, count);
     Ok(with_options(choose_folder(plan, options), options, &|_| {}, stop, work)?)
 }
 

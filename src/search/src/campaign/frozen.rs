@@ -10,7 +10,7 @@ use hms_trial::{Detail, parse_stack, render_stack};
 use serde::{Deserialize, Serialize};
 
 use super::{CampaignPhase, Named, SearchCampaign, resolve};
-use crate::goals::evaluator::NamedScenario;
+use crate::goals::combination::NamedScenario;
 
 /// A campaign that needs nothing but its baseline.
 #[derive(Serialize, Deserialize)]

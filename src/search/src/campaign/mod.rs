@@ -12,11 +12,9 @@
 //! measures it.
 
 pub(crate) mod compared;
-mod evaluators;
 pub(crate) mod file;
 mod frozen;
 pub(crate) mod objectives;
-mod phases;
 mod reader;
 pub(crate) mod settings;
 
@@ -38,7 +36,6 @@ use hms_settings::Key;
 use hms_stack::{Configuration, Tunable};
 use hms_study::presets::{self, Preset, PresetError};
 use hms_trial::{Detail, ObjectiveKind, StackFiles};
-pub use phases::CampaignPhase;
 use reader::Reader;
 use thiserror::Error;
 use toml::Spanned;
@@ -47,7 +44,7 @@ use self::settings::{Settings, StoppingRule};
 use crate::genes::space::{Gene, Space};
 use crate::genes::wanted::Wanted;
 use crate::genes::{Genes, REACH};
-use crate::goals::evaluator::{Combination, NamedScenario};
+use crate::goals::combination::{Combination, NamedScenario};
 use crate::goals::{DUPLICATES, Goals};
 
 /// Why an optimization campaign cannot be read.
@@ -97,6 +94,15 @@ pub struct SearchCampaign {
     pub(crate) left_out: Vec<&'static str>,
     /// The name of the baseline.
     pub(crate) baseline: String,
+}
+
+/// Conditions from a generation on, such as other faults, another load or other latencies.
+#[derive(Clone, Debug)]
+pub struct CampaignPhase {
+    /// The first generation under them; 0 is that of the baseline.
+    pub generation: u64,
+    /// The scenarios as they are then.
+    pub scenarios: Vec<NamedScenario>,
 }
 
 /// Reads an optimization campaign and all files that it names.
@@ -276,16 +282,6 @@ impl SearchCampaign {
         self.genes.tunables().len() + self.scoped_genes().count()
     }
 
-    /// Whether the baseline is the user's own system, and not the default stack.
-    pub fn has_own_baseline(&self) -> bool {
-        *self.genes.base() != Configuration::default()
-    }
-
-    /// The baseline as part of a sentence.
-    pub fn baseline_phrase(&self) -> &'static str {
-        if self.has_own_baseline() { "your settings" } else { "the default stack" }
-    }
-
     /// Why parameters that the campaign asks for have no effect: those that were left out, and
     /// genes whose range the scenarios cap.
     pub fn without_effect(&self) -> Vec<String> {
@@ -329,7 +325,8 @@ impl SearchCampaign {
 
     /// A note for each scenario that names a stack, unless the campaign has a baseline of its own.
     fn unused_stacks(&self) -> impl Iterator<Item = String> {
-        self.scenarios.iter().filter(|_| !self.has_own_baseline()).filter_map(|scenario| {
+        let is_default = *self.genes.base() == Configuration::default();
+        self.scenarios.iter().filter(move |_| is_default).filter_map(|scenario| {
             let stack = scenario.inputs.stack_of_scenario()?;
             Some(format!(
                 "the stack `{stack}` of {} is not used: the baseline is the default stack, unless \

@@ -17,7 +17,7 @@ use hms_stack::{Configuration, Tunable, Value};
 use super::file::{AlgorithmName, Combine, File, RaceName, TopologyName};
 use super::{Settings, StoppingRule};
 use crate::genes::Range;
-use crate::goals::evaluator::Combination;
+use crate::goals::combination::Combination;
 
 /// Components and parameters that are searched only if a campaign names them: in most scenarios
 /// they change nothing for clients, or they describe a system and are no choice.

@@ -92,6 +92,11 @@ impl Settings {
         }
     }
 
+    /// The same, which only its generations end.
+    pub(crate) fn unlimited(&self) -> Settings {
+        Settings { trials: None, patience: None, target: None, ..self.clone() }
+    }
+
     /// The number of search seeds that every new candidate runs.
     pub(crate) fn first_seeds(&self) -> u64 {
         self.seeds.0

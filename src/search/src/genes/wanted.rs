@@ -13,7 +13,7 @@ use hms_study::presets::Preset;
 
 use super::space::{Changes, Gene, Space};
 use super::{Genes, Range, values_within};
-use crate::goals::evaluator::NamedScenario;
+use crate::goals::combination::NamedScenario;
 
 /// The weight of a parameter that is a gene only as part of its component, and is not among the
 /// main settings. There are several times as many of these, and few of them matter.

@@ -45,7 +45,7 @@ pub struct Figures {
     /// The loss in each objective of the search; `None` if there was nothing to measure.
     #[serde(skip)]
     pub(crate) losses: Vec<Option<Observation>>,
-    /// All objectives on each seed, if a campaign's constraints or tables need them.
+    /// All objectives on each seed.
     #[serde(skip)]
     pub(crate) measurements: Vec<Arc<[Option<f64>]>>,
     /// What each seed has done to the users, if the scenario is a family of systems.

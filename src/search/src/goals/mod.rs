@@ -8,7 +8,7 @@
 //!
 //! A *measurement* has a value for each of [`Goals::figures`].
 
-pub(crate) mod evaluator;
+pub(crate) mod combination;
 pub(crate) mod figures;
 pub(crate) mod limits;
 pub(crate) mod objective;

@@ -7,7 +7,7 @@ use hms_study::units::{percent, time_text};
 use hms_trial::{Figure, ObjectiveKind, Observable, Unit};
 use serde::{Deserialize, Serialize};
 
-use super::evaluator::noticeable;
+use super::combination::noticeable;
 use super::{MISTAKE_RATE_MIN, Target, risk_measures};
 
 /// Name of the weighted sum among objectives.

@@ -12,7 +12,7 @@ use hms_trial::ObjectiveKind;
 use super::conditions::Condition;
 use crate::campaign::SearchCampaign;
 use crate::goals::Goals;
-use crate::goals::evaluator::{Combination, combine};
+use crate::goals::combination::{Combination, combine};
 use crate::goals::figures::Figures;
 use crate::goals::limits::Constraint;
 use crate::goals::objective::Objective;
@@ -80,12 +80,17 @@ impl Criteria {
         }
     }
 
-    /// The figures of a seed, from its trial in each scenario, or why they are no numbers.
-    pub(crate) fn figures(&self, readings: &[Reading]) -> Result<Figures, String> {
-        let goals = self.stated.clone().unwrap_or_else(|| {
+    /// The objectives, with the constraints that a campaign states.
+    pub(crate) fn goals(&self) -> Arc<Goals> {
+        self.stated.clone().unwrap_or_else(|| {
             let targets = self.objectives.iter().map(|objective| objective.0.clone()).collect();
             Arc::new(Goals { targets, constraints: Vec::new() })
-        });
+        })
+    }
+
+    /// The figures of a seed, from its trial in each scenario, or why they are no numbers.
+    pub(crate) fn figures(&self, readings: &[Reading]) -> Result<Figures, String> {
+        let goals = self.goals();
         let combined = |units| {
             let rows = readings.iter().map(|reading| Ok(goals.measurement(reading)));
             combine(&goals, rows.collect(), self.combination, units)
@@ -94,8 +99,7 @@ impl Criteria {
         // The losses may be relative to a campaign's units. The other figures never are.
         let measurement = combined(&self.units);
         let losses = goals.losses(&measurement)?;
-        let measurements =
-            if self.stated.is_some() { vec![measurement?.into()] } else { Vec::new() };
+        let measurements = vec![measurement?.into()];
         let figures = Figures::of(&combined(&[])?);
 
         let mut cases = Vec::new();

@@ -48,7 +48,6 @@ pub(crate) enum Stage {
     OfferReplicas,
     Explain,
     Contest,
-    Analyze,
 }
 
 impl Stage {
@@ -59,9 +58,7 @@ impl Stage {
             Stage::Choose | Stage::Front => Share::Choice,
             Stage::Guard => Share::Gate,
             Stage::Confirm => Share::Verdict,
-            Stage::OfferReplicas | Stage::Explain | Stage::Contest | Stage::Analyze => {
-                Share::Explanation
-            }
+            Stage::OfferReplicas | Stage::Explain | Stage::Contest => Share::Explanation,
         }
     }
 }
@@ -154,6 +151,8 @@ pub(crate) struct Method {
     /// Whether a time limit that leaves no room for the verdict is refused. A campaign may be run
     /// in parts instead.
     pub(crate) needs_time_for_verdict: bool,
+    /// Whether the user has stated the limits, and lifts them in that file.
+    pub(crate) has_stated_limits: bool,
 }
 
 impl Shape {
@@ -170,9 +169,18 @@ impl Shape {
             (Stage::OfferReplicas, self.has_episodes && objectives <= 1),
             (Stage::Explain, true),
             (Stage::Contest, self.is_campaign),
-            (Stage::Analyze, self.is_campaign),
         ];
         stages.into_iter().filter_map(|(stage, is_due)| is_due.then_some(stage)).collect()
+    }
+
+    /// The stages of a search that is compared with one of this kind. Where the gate shapes the
+    /// generations, a rival has to pass it too.
+    pub(super) fn stages_of_rivals(self) -> Vec<Stage> {
+        if self.is_campaign {
+            vec![Stage::Evolve, Stage::Choose]
+        } else {
+            vec![Stage::Evolve, Stage::Polish, Stage::Choose, Stage::Guard]
+        }
     }
 }
 
@@ -236,6 +244,7 @@ impl Method {
             }),
             needs_failures: !shape.is_campaign,
             needs_time_for_verdict: !shape.is_campaign,
+            has_stated_limits: shape.is_campaign,
         };
 
         if shape.is_campaign {

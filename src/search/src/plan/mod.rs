@@ -44,6 +44,8 @@ use crate::stress::faults::{Budget, FaultSpace};
 
 /// The name of a campaign's winner, in the folder `best` and among its contenders.
 pub(crate) const KNEE: &str = "knee";
+/// That of any other search's.
+pub(crate) const WINNER: &str = "winner";
 /// The version of the search method. A search does not resume a folder of another version, so that
 /// folder keeps its result.
 pub(crate) const METHOD: u32 = 11;
@@ -64,7 +66,7 @@ pub struct SearchPlan {
     /// The search ends with the first generation after this many trials. The other stages come on
     /// top.
     pub search_trials: u64,
-    /// Whether the winner of a campaign is analyzed, and with which reference methods. A search
+    /// Whether the winner is analyzed, and with which reference methods. A search
     /// with a time limit leaves that out.
     pub analysis: Option<Baselines>,
     pub(crate) stages: Vec<Stage>,
@@ -73,6 +75,7 @@ pub struct SearchPlan {
     pub(crate) method: Method,
     pub(crate) seeds: Seeds,
     pub(crate) sizes: Sizes,
+    shape: Shape,
     pub(crate) request: Request,
     /// It has no objectives if they follow from the first trials of the baseline.
     pub(crate) criteria: Criteria,
@@ -187,6 +190,7 @@ impl SearchPlan {
             method: Method::new(shape, inputs, &settings, search_trials, stress),
             seeds: Seeds::new(shape, inputs, &settings),
             sizes: shape.sizes,
+            shape,
             request,
             criteria,
             settings,
@@ -201,6 +205,31 @@ impl SearchPlan {
                 .collect::<Result<_, _>>()?,
             faults: FaultSpace::new(inputs, Budget::within(inputs.scenario())),
         })
+    }
+
+    /// Another search in the scenarios of one phase, with which this one is compared. Its stages end
+    /// with its winner, and it has these `objectives`.
+    pub(crate) fn rival(
+        &self,
+        phase: usize,
+        settings: Settings,
+        space: Space,
+        objectives: &[Objective],
+    ) -> Result<SearchPlan, InputError> {
+        let seeded = |inputs: &Inputs| inputs.with_seed(settings.master_seed);
+        let mut plan = SearchPlan::of_parts(Parts {
+            phases: vec![self.scenarios_in(phase).iter().map(seeded).collect()],
+            baseline: &self.baseline,
+            request: self.request.clone(),
+            space,
+            criteria: self.criteria.clone(),
+            settings: settings.clone(),
+            shape: self.shape,
+        })?;
+        plan.criteria.objectives = objectives.to_vec();
+        plan.campaign.clone_from(&self.campaign);
+        plan.stages = self.shape.stages_of_rivals();
+        Ok(if self.shares.is_some() { plan.with_shares() } else { plan })
     }
 
     /// Has the search try the changes of an earlier one first. Returns those that it cannot make,
@@ -263,7 +292,11 @@ impl SearchPlan {
 
     /// All scenarios of the verdict.
     pub fn scenarios(&self) -> &[Inputs] {
-        &self.conditions[self.last_phase()][&Condition::Scenario]
+        self.scenarios_in(self.last_phase())
+    }
+
+    pub(crate) fn scenarios_in(&self, phase: usize) -> &[Inputs] {
+        &self.conditions[phase][&Condition::Scenario]
     }
 
     /// The campaign that states it, if any.
@@ -293,7 +326,7 @@ impl SearchPlan {
 
     /// The name of the winner, and those of the best in each objective if a campaign has several.
     pub(crate) fn names_of_choices(&self) -> (&'static str, Vec<String>) {
-        let Some(campaign) = &self.campaign else { return ("winner", Vec::new()) };
+        let Some(campaign) = &self.campaign else { return (WINNER, Vec::new()) };
         let targets = campaign.goals.targets.iter().filter(|_| self.objectives().len() > 1);
         (KNEE, targets.map(|target| format!("best-{}", target.file_name())).collect())
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use hms_inputs::InputError;
-use hms_study::outcomes::{Stopped, Table};
+use hms_study::presets::Preset;
 use hms_study::trials::Measured;
 
 use super::criteria::Criteria;
@@ -12,8 +12,10 @@ use super::request::Request;
 use super::sizes::Sizes;
 use super::{Parts, SearchError, SearchPlan};
 use crate::campaign::SearchCampaign;
+use crate::campaign::compared::Compared;
 use crate::campaign::settings::PAIRS_MIN;
-use crate::goals::evaluator::{NamedScenario, Units};
+use crate::goals::combination::NamedScenario;
+use crate::storage::EvolveError;
 
 impl SearchPlan {
     /// The search that a campaign states, with or without the stress test.
@@ -28,11 +30,10 @@ impl SearchPlan {
                 .with_stack(campaign.genes.base().clone())
                 .with_seed(settings.master_seed)
         };
-        let phases = Vec::from_iter(
-            campaign.scenarios_by_phase().iter().map(|all| all.iter().map(inputs).collect()),
-        );
+        let later = campaign.phases.iter().map(|phase| &phase.scenarios);
+        let phases = [&campaign.scenarios].into_iter().chain(later);
         let plan = SearchPlan::of_parts(Parts {
-            phases,
+            phases: phases.map(|all| all.iter().map(inputs).collect()).collect(),
             baseline: &campaign.baseline,
             request: Request { no_stress: !stress, ..Request::default() },
             space: campaign.space.clone(),
@@ -43,39 +44,86 @@ impl SearchPlan {
         Ok(SearchPlan { campaign: Some(Arc::new(campaign.clone())), ..plan })
     }
 
-    /// Its campaign, for the stages that only a campaign has.
-    pub(crate) fn stated_campaign(&self) -> &Arc<SearchCampaign> {
-        self.campaign.as_ref().expect("only a campaign has this stage")
+    /// The stacks from which it starts besides the baseline, and with which it is compared.
+    pub(crate) fn presets(&self) -> &[Preset] {
+        self.campaign().map_or(&[], |campaign| &campaign.presets)
+    }
+
+    /// The scenarios of the verdict with their names.
+    pub(crate) fn named_scenarios(&self) -> Vec<NamedScenario> {
+        let named = |(at, inputs): (usize, &hms_inputs::Inputs)| {
+            let of_file = self.campaign().map(|campaign| &campaign.scenarios[at].name);
+            let name = of_file.unwrap_or(&inputs.scenario().name).clone();
+            NamedScenario { name, inputs: inputs.clone() }
+        };
+        self.scenarios().iter().enumerate().map(named).collect()
+    }
+
+    /// The first generation of each phase.
+    pub(crate) fn phase_starts(&self) -> Vec<u64> {
+        let later = self.campaign().into_iter().flat_map(|campaign| &campaign.phases);
+        let later = later.take(self.last_phase()).map(|phase| phase.generation);
+        [0].into_iter().chain(later).collect()
     }
 
     /// The phase of a generation; the last one once the budget `is_spent`.
     pub(crate) fn phase_of(&self, generation: u64, is_spent: bool) -> usize {
-        let later = self.campaign().into_iter().flat_map(|campaign| &campaign.phases);
-        later.filter(|phase| is_spent || phase.generation <= generation).count()
+        self.phase_starts()[1..].iter().filter(|start| is_spent || **start <= generation).count()
     }
 
-    /// The units of relative losses in a phase; none if losses count as they are.
-    pub(crate) fn units(&self, phase: usize, table: &Table<'_>) -> Result<Units, Stopped> {
-        match self.campaign() {
-            Some(campaign) => Ok(campaign.evaluator_in(phase, table)?.units),
-            None => Ok(Units::new()),
-        }
+    /// Whether its result gets a [`Study`](crate::Study).
+    pub(crate) fn is_studied(&self) -> bool {
+        self.campaign.is_some() || self.analysis.is_some()
     }
 
     /// Checks that the baseline's first measurements give what a campaign's goals need.
     pub(crate) fn check_baseline(&self, measurements: &[Measured]) -> Result<(), SearchError> {
         let Some(campaign) = self.campaign() else { return Ok(()) };
-        let Some(reason) = campaign.baseline_failure(measurements, self.seed)? else {
-            return Ok(());
-        };
-        let name = &campaign.name;
-        Err(self.baseline_error(format!(
-            "{name}: nothing was chosen, since the baseline fails: {reason}"
-        )))
+        let Some(reason) = campaign.goals.evaluate(measurements).failure else { return Ok(()) };
+
+        let mut constraints = campaign.goals.constraints.iter();
+        Err(match constraints.find(|constraint| constraint.base && !constraint.standing) {
+            Some(constraint) => SearchError::Folder(EvolveError::BaseFails {
+                campaign: campaign.path.clone(),
+                master_seed: self.seed.0,
+                constraint: constraint.text.clone(),
+                reason,
+            }),
+            None => self.baseline_error(format!(
+                "{}: nothing was chosen, since the baseline fails: {reason}",
+                campaign.name
+            )),
+        })
+    }
+
+    /// What messages call it: the file of its campaign, or its scenario.
+    pub(crate) fn source(&self) -> String {
+        match self.campaign() {
+            Some(campaign) => campaign.path.display().to_string(),
+            None => self.inputs().scenario().name.clone(),
+        }
+    }
+
+    /// The algorithms that it compares, in place of one search.
+    pub fn compared(&self) -> Option<&Compared> {
+        self.campaign()?.compared.as_ref()
+    }
+
+    /// The text of its campaign, if it has one.
+    pub(crate) fn text(&self) -> Option<&str> {
+        self.campaign().map(|campaign| campaign.text.as_str())
+    }
+
+    /// The name of its campaign, if it has one.
+    pub(crate) fn campaign_name(&self) -> Option<String> {
+        self.campaign().map(|campaign| campaign.name.clone())
     }
 
     /// About how many trials it takes if nothing is found, and if no candidate is stopped early.
     pub fn trials_range(&self) -> (u64, u64) {
+        if let Some(most) = self.trials_max() {
+            return (self.expected_trials(), most);
+        }
         let settings = &self.settings;
         let candidates = settings
             .generations

@@ -7,6 +7,7 @@ pub(crate) mod objective;
 pub(crate) mod recovery;
 pub(crate) mod scoring;
 pub(crate) mod screening;
+mod stacks;
 pub(crate) mod trials;
 
 use std::cmp::Ordering;

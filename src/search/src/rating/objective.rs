@@ -39,6 +39,17 @@ pub(crate) fn objective(plan: &SearchPlan, baseline: &Figures) -> Option<Objecti
     }
 }
 
+/// Gives the trials that objective, unless they have one.
+pub(crate) fn settle_objective(trials: &mut Trials<'_>) -> Result<(), SearchError> {
+    let plan = trials.plan;
+    if trials.criteria().objectives.is_empty() {
+        trials.run(&[], &[(Condition::Scenario, plan.seeds.of_members())])?;
+        let objective = objective(plan, &baseline_figures(trials, plan.seeds.of_members())?);
+        trials.set_objectives(vec![objective.unwrap_or_else(Objective::error_rate)]);
+    }
+    Ok(())
+}
+
 /// The baseline's mean figures on these seeds of the scenario, which it has run.
 pub(crate) fn baseline_figures(
     trials: &Trials<'_>,

@@ -113,7 +113,7 @@ pub(crate) struct Trials<'a> {
     /// The phase of a campaign whose scenarios are run.
     pub(crate) phase: usize,
     /// The size at which trials are run and looked up.
-    size: Size,
+    pub(super) size: Size,
     /// The baseline's inputs in each variant, or why the scenario cannot have its faults.
     variants: BTreeMap<Variant, Result<Vec<Inputs>, String>>,
     known: BTreeMap<Key, BTreeMap<Seed, TrialResult>>,
@@ -137,6 +137,23 @@ impl<'a> Trials<'a> {
         }
     }
 
+    /// Those in the scenarios of a phase.
+    pub(crate) fn in_phase(
+        plan: &'a SearchPlan,
+        table: &'a Table<'a>,
+        phase: usize,
+    ) -> Result<Self, Stopped> {
+        let mut trials = Trials::new(plan, table);
+        trials.enter(phase).map(|()| trials)
+    }
+
+    /// New ones with the same objectives, in a phase and at the size of the verdict.
+    pub(crate) fn for_verdict_in(&self, phase: usize) -> Result<Self, Stopped> {
+        let mut trials = Trials::in_phase(self.plan, self.table, phase)?;
+        trials.criteria.objectives.clone_from(&self.criteria.objectives);
+        Ok(Trials { size: self.plan.sizes.verdict, ..trials })
+    }
+
     /// Goes on with the hazards of another part of the search. Returns its own.
     pub(crate) fn replace_hazards(&mut self, hazards: Hazards) -> Hazards {
         std::mem::replace(&mut self.hazards, hazards)
@@ -147,7 +164,7 @@ impl<'a> Trials<'a> {
         self.phase = phase;
         self.variants.clear();
         self.known.clear();
-        self.criteria.units = self.plan.units(phase, self.table)?;
+        self.criteria.units = self.units()?;
         Ok(())
     }
 
@@ -587,15 +604,13 @@ impl<'a> Trials<'a> {
         self.figures(changes, batch).map(|figures| self.criteria.over(&figures))
     }
 
-    /// A candidate judged by the goals of a campaign. It is empty without a campaign, or if the
-    /// candidate has not run all of these seeds.
+    /// A candidate judged by the goals. It is empty if nothing will read it, or if the candidate has
+    /// not run all of these seeds.
     pub(crate) fn evaluation(&self, changes: &Changes, seeds: &[Seed]) -> Evaluation {
-        match &self.criteria.stated {
-            Some(goals) if self.seeds_run(changes, seeds).len() == seeds.len() => {
-                goals.evaluate(&self.measurements(changes, seeds))
-            }
-            _ => Evaluation::default(),
+        if !self.plan.is_studied() || self.seeds_run(changes, seeds).len() < seeds.len() {
+            return Evaluation::default();
         }
+        self.criteria.goals().evaluate(&self.measurements(changes, seeds))
     }
 
     /// See [`Figures::beside`]. A trial that has failed gives the only measurement.

@@ -82,9 +82,8 @@ pub(crate) fn begin(folder: &Path, plan: &SearchPlan) -> Result<(), FileError> {
     {
         files::remove(&path)?;
     }
-    if plan.campaign().is_some() {
-        crate::result::sections::remove(folder)?;
-    } else {
+    crate::result::sections::remove(folder)?;
+    if plan.campaign().is_none() {
         super::launch::write(folder, plan)?;
     }
     files::replace(&folder.join(BASE_STACK), plan.inputs().stack_text().as_bytes())
@@ -171,12 +170,12 @@ pub(crate) fn write(
 
     let mut report = markdown(plan, result) + &write_plots(folder, result)?;
     if let Some(study) = &result.study {
-        report += &crate::result::sections::sections(study);
-        crate::result::sections::write(folder, study)?;
+        report += &crate::result::sections::sections(plan, study, &result.confirmation.seeds);
+        crate::result::sections::write(folder, plan, study)?;
     }
     files::replace(&folder.join(REPORT), report.as_bytes())?;
 
-    files::replace(&folder.join(SUMMARY), Summary::of(&plan.name(), result).to_json().as_bytes())?;
+    files::replace(&folder.join(SUMMARY), Summary::of(plan, result).to_json().as_bytes())?;
     let stored = serde_json::to_vec_pretty(&Stored::new(plan, result, recommended));
     files::replace(
         &folder.join(RECOMMENDATION_FILE),

@@ -22,13 +22,13 @@ use super::files::RESULT_FILE;
 use crate::campaign::settings::HELD_OUT_SEEDS;
 use crate::campaign::{Frozen, SearchCampaign};
 use crate::genes::difference::Difference;
-use crate::goals::evaluator::NamedScenario;
 use crate::goals::objective::Objective;
 use crate::plan::conditions::conditions_of;
 use crate::plan::criteria::Criteria;
 use crate::plan::seeds::{GATE_SEED, Sample, Seeds};
 use crate::plan::tolerance::{Evidence, Tolerance};
 use crate::plan::{METHOD, SearchError, SearchPlan};
+use crate::rating::trials::Trials;
 use crate::stages::answer::SearchResult;
 use crate::stages::answer::sentences::KEEP;
 use crate::stages::guard::checks::review;
@@ -322,14 +322,10 @@ impl Recommendation {
         let mut scenarios = vec![self.inputs.clone()];
         let mut count = HELD_OUT_SEEDS;
         if let Some(campaign) = &self.campaign {
-            criteria.units = campaign.evaluator(&table)?.units;
-            let with_baseline = |scenario: &NamedScenario| {
-                scenario
-                    .inputs
-                    .with_stack(self.inputs.stack().clone())
-                    .with_seed(self.inputs.seed())
-            };
-            scenarios = campaign.last_scenarios().iter().map(with_baseline).collect();
+            let plan = SearchPlan::of_campaign(campaign, false)?;
+            let trials = Trials::in_phase(&plan, &table, plan.last_phase())?;
+            criteria.units.clone_from(&trials.criteria().units);
+            scenarios = plan.scenarios().to_vec();
             count = campaign.settings.held_out as usize;
         }
         let (seeds, others) = match &self.held_out {

@@ -1,8 +1,9 @@
 //! The result of a search in the form of `verdict.json`.
 
 use super::summary::{AblationRow, Advice, Gain, Measure, Rated, Summary};
-use crate::plan::KNEE;
 use crate::plan::change::{Change, Changed};
+use crate::plan::{KNEE, SearchPlan};
+use crate::stages::analysis::contenders::Comparison;
 use crate::stages::answer::SearchResult;
 use crate::stages::answer::study::Study;
 use crate::stages::verdict::{Finding, Outcome};
@@ -12,9 +13,9 @@ const OPTIMIZED: &str = "optimized";
 
 impl Summary {
     /// Summarizes a search that has ended.
-    pub(crate) fn of(name: &str, result: &SearchResult) -> Summary {
-        if let Some(study) = &result.study {
-            return Summary::of_campaign(result, study);
+    pub(crate) fn of(plan: &SearchPlan, result: &SearchResult) -> Summary {
+        if let Some(study) = result.study.as_ref().filter(|study| study.campaign.is_some()) {
+            return Summary::of_campaign(plan, result, study);
         }
         let confirmation = &result.confirmation;
         let comparison = &confirmation.comparisons[0];
@@ -43,7 +44,7 @@ impl Summary {
             gains: vec![None; outcomes.len()],
         };
         Summary {
-            campaign: name.to_owned(),
+            campaign: plan.name(),
             scenarios: vec![result.scenario.clone()],
             seeds: comparison.seeds,
             objectives: outcomes.iter().map(measure).collect(),
@@ -62,47 +63,39 @@ impl Summary {
         }
     }
 
-    fn of_campaign(result: &SearchResult, study: &Study) -> Summary {
-        let campaign = &study.campaign;
-        let verdict = &study.verdict;
-        let targets = &campaign.goals.targets;
-        let contenders = verdict.contenders.iter().enumerate().map(|(place, contender)| {
+    fn of_campaign(plan: &SearchPlan, result: &SearchResult, study: &Study) -> Summary {
+        let targets = &study.goals.targets;
+        let contenders = study.contenders.iter().map(|contender| {
             let value = |(target, loss): (usize, &f64)| {
                 Some(targets[target].shown(*loss)).filter(|value| value.is_finite())
             };
-            let gain = |target: usize| {
-                let found = verdict.against(place, target)?;
-                Gain::of(found.improvement?, |_| found.is_significant())
-            };
+            let gain =
+                |found: &Comparison| Gain::of(found.improvement?, |_| found.is_significant());
             let values: Vec<Option<f64>> =
                 contender.evaluation.objectives.iter().enumerate().map(value).collect();
             Rated {
                 name: contender.name.clone(),
                 values: if values.is_empty() { vec![None; targets.len()] } else { values },
-                missed: campaign.goals.missed(&contender.evaluation, &contender.measurements),
-                winner_gains: if place < verdict.chosen {
-                    Vec::new()
-                } else {
-                    (0..targets.len()).map(gain).collect()
-                },
+                missed: study.goals.missed(&contender.evaluation, &contender.measurements),
+                winner_gains: contender.challenges.iter().take(1).flatten().map(gain).collect(),
             }
         });
         let analysis = study.analysis.as_ref();
         Summary {
-            campaign: campaign.name.clone(),
-            scenarios: campaign
-                .scenarios
+            campaign: plan.name(),
+            scenarios: plan
+                .scenarios_in(0)
                 .iter()
-                .map(|scenario| scenario.inputs.scenario().name.clone())
+                .map(|inputs| inputs.scenario().name.clone())
                 .collect(),
-            seeds: verdict.seeds.len(),
+            seeds: result.confirmation.seeds.len(),
             objectives: targets
                 .iter()
                 .map(|target| Measure { name: target.name.clone(), unit: target.unit().to_owned() })
                 .collect(),
             contenders: contenders.collect(),
-            chosen: verdict.chosen,
-            best_presets: (0..targets.len()).map(|target| verdict.best_preset(target)).collect(),
+            chosen: study.choices().len(),
+            best_presets: (0..targets.len()).map(|target| study.best_preset(target)).collect(),
             changes: analysis.map_or_else(Vec::new, |analysis| {
                 analysis.path.iter().map(AblationRow::of).collect()
             }),
@@ -114,14 +107,15 @@ impl Summary {
 impl Advice {
     /// What a search recommends: its winner if the gain is confirmed, or else the baseline.
     pub fn of(result: &SearchResult) -> Advice {
-        let (winner, baseline, warnings) = match &result.study {
-            Some(study) => (
-                KNEE,
-                &study.verdict.baseline().name,
-                [result.all_warnings(), study.harsh_warnings()].concat(),
-            ),
-            None => (OPTIMIZED, &result.baseline, result.warnings()),
-        };
+        let (winner, baseline, warnings) =
+            match result.study.as_ref().filter(|study| study.campaign.is_some()) {
+                Some(study) => (
+                    KNEE,
+                    &study.baseline().name,
+                    [result.all_warnings(), study.harsh_warnings()].concat(),
+                ),
+                None => (OPTIMIZED, &result.baseline, result.warnings()),
+            };
         let name = if result.is_confirmed() { winner } else { baseline };
         let reason = match result.confirmation.finding {
             Finding::Confirmed | Finding::ConfirmedWithWarnings => {

@@ -110,7 +110,7 @@ impl Run<'_> {
         time.map(|time| time.saturating_sub(began.elapsed()))
     }
 
-    pub(super) fn show(&self, phase: Phase) {
+    pub(crate) fn show(&self, phase: Phase) {
         (self.surroundings.show)(self.progress(phase));
     }
 

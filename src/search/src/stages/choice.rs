@@ -56,7 +56,7 @@ impl Run<'_> {
 /// a campaign has stated its limits itself, and a repair has to keep them.
 pub(super) fn entrants(trials: &Trials<'_>, search: &Search<'_>) -> Vec<Changes> {
     let finalists = search.finalists();
-    if !finalists.is_empty() || trials.plan.campaign().is_some() || trials.hazards() > 0 {
+    if !finalists.is_empty() || trials.plan.method.has_stated_limits || trials.hazards() > 0 {
         return finalists;
     }
 

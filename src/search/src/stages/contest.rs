@@ -1,11 +1,9 @@
-//! What a campaign adds to the result: the comparison with its
-//! presets, and the analysis.
-
-use std::sync::Arc;
+//! Compares the winner with further stacks, and analyzes it.
 
 use hms_study::outcomes::Stopped;
 
-use super::analysis::{Analysis, Analyst, contenders};
+use super::analysis::contenders::contenders;
+use super::analysis::{Analysis, Analyst, Baseline};
 use super::answer::study::Study;
 use super::{Phase, Run};
 use crate::plan::SearchError;
@@ -40,81 +38,78 @@ impl Run<'_> {
             .map(|(position, _)| position)
     }
 
-    /// Compares the finalists that have a name with a campaign's other contenders.
+    /// Compares the finalists that have a name with the other contenders.
     pub(super) fn contest(&mut self) -> Result<(), Stopped> {
-        let campaign = self.plan.stated_campaign();
-        let names = self.names();
-        let finalists = &self.finalists;
+        let (plan, judge) = (self.plan, self.trials.for_verdict_in(self.trials.phase)?);
+        let named = self.names().into_iter().zip(&self.finalists);
+        let choices =
+            named.filter_map(|(name, found)| Some((name?, plan.space.apply(&found.changes))));
         let result = self.result.as_mut().expect("the result is made first");
-        let confirmation = &result.confirmation;
-        let evaluator = campaign.evaluator_in(self.trials.phase, self.trials.table)?;
-        let chosen = names.iter().zip(finalists).filter_map(|(name, finalist)| {
-            Some((name.clone()?, campaign.space.apply(&finalist.changes)))
-        });
-        let verdict = contenders::compare_held_out(
-            campaign,
-            &evaluator,
-            chosen.collect(),
-            &confirmation.outcomes,
-            &confirmation.seeds,
-        )?;
+        let verdict = &result.confirmation;
+
         let candidates = &self.course.candidates;
         let found = Vec::from_iter(candidates.iter().map(|entry| (&entry.tried, &entry.own)));
         let (trials, trials_saved) =
             self.course.steps.last().map_or((0, 0), |last| (last.trials, last.saved));
-        let skipped = candidates
-            .iter()
-            .map(|entry| campaign.settings.most_seeds().saturating_sub(entry.seeds));
-        let analyst =
-            Analyst { campaign, evaluator: &evaluator, verdict: &verdict, trials, show: &|_| {} };
-        result.study = Some(Study {
-            campaign: Arc::clone(campaign),
+        let most = plan.seeds.search_max as u64;
+        let skipped: u64 = candidates.iter().map(|entry| most.saturating_sub(entry.seeds)).sum();
+        let mut study = Study {
+            campaign: plan.campaign_name(),
+            goals: judge.criteria().goals(),
             hash: blake3::hash(format!("{found:?}").as_bytes()).to_hex()[..32].to_owned(),
             trials,
             trials_saved,
-            trials_without_racing: trials + campaign.scenarios.len() as u64 * skipped.sum::<u64>(),
+            trials_without_racing: trials + plan.scenarios().len() as u64 * skipped,
             trials_known: 0,
-            other_scenarios: analyst.try_elsewhere(None)?,
-            verdict,
+            contenders: contenders(&judge, choices.collect(), &verdict.outcomes, &verdict.seeds)?,
+            other_scenarios: Vec::new(),
             analysis: None,
-        });
+        };
+
+        let analyst =
+            Analyst { trials: &judge, study: &study, seeds: &verdict.seeds, show: &|_| {} };
+        study.other_scenarios = analyst.try_elsewhere(None)?;
+        result.study = Some(study);
         Ok(())
     }
 
-    /// Adds the analysis to the result, if it is asked for and there is no time limit.
-    pub(super) fn analyze(&mut self) -> Result<(), SearchError> {
-        let Some(references) = self.plan.analysis.filter(|_| self.surroundings.time.is_none())
-        else {
-            return Ok(());
-        };
+    /// Adds the analysis to the result. `rivals` runs the other searches that it needs: the reference
+    /// methods, and for each phase a fresh search, whose loss it returns.
+    pub(crate) fn analyze(
+        &mut self,
+        rivals: impl FnOnce(&Analyst<'_>) -> Result<(Vec<Baseline>, Vec<Option<f64>>), SearchError>,
+    ) -> Result<(), SearchError> {
+        if self.result.as_ref().is_some_and(|result| result.study.is_none()) {
+            self.contest()?;
+        }
         // The analysis takes long, and an interrupt should leave the verdict.
         (self.surroundings.record)(self)?;
-        let mut result = self.result.take().expect("the result is made first");
-        let study = result.study.as_mut().expect("the contest comes first");
-        let Study { campaign, verdict, trials, .. } = &*study;
+
+        let result = self.result.as_ref().expect("the result is made first");
+        let mut study = result.study.clone().expect("the contest comes first");
         let analyst = Analyst {
-            campaign,
-            evaluator: &campaign.evaluator(self.trials.table)?,
-            verdict,
-            trials: *trials,
+            trials: &self.trials.for_verdict_in(self.trials.phase)?,
+            study: &study,
+            seeds: &result.confirmation.seeds,
             show: &|text| self.show(Phase::Analyzing(text.to_owned())),
         };
-        let finalists =
-            self.finalists.iter().map(|finalist| campaign.space.apply(&finalist.changes));
-        let leaders = self.course.steps.iter().map(|step| campaign.space.apply(&step.leader));
-        let path = analyst.ablate(self.winner(), &result.changes)?;
+        let space = &self.plan.space;
+        let finalists = self.finalists.iter().map(|finalist| space.apply(&finalist.changes));
+        let leaders = self.course.steps.iter().map(|step| space.apply(&step.leader));
+
+        let (baselines, fresh) = rivals(&analyst)?;
         let analysis = Analysis {
             parts: analyst.parts()?,
-            robustness: analyst.perturb(&path)?,
-            path,
+            path: analyst.ablate(self.winner(), &result.changes)?,
+            robustness: analyst.perturb(self.winner())?,
             sensitivity: analyst.sensitivity(&self.course.candidates),
-            baselines: analyst.baselines(references)?,
+            baselines,
             confirmation: analyst.confirm(&Vec::from_iter(finalists))?,
-            adaptation: analyst.adaptation(&Vec::from_iter(leaders))?,
+            adaptation: analyst.adaptation(&Vec::from_iter(leaders), &fresh)?,
         };
         study.other_scenarios = analyst.try_elsewhere(Some(&analysis))?;
         study.analysis = Some(analysis);
-        self.result = Some(result);
+        self.result.as_mut().expect("it is still there").study = Some(study);
         Ok(())
     }
 }

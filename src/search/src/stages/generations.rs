@@ -7,12 +7,11 @@ use hms_trial::ObjectiveKind;
 
 use super::evolve::{Search, SearchEnd};
 use super::{Phase, Run, SearchProgress};
-use crate::goals::objective::Objective;
 use crate::plan::SearchError;
 use crate::plan::budget::Share;
 use crate::plan::change::stored_changes;
 use crate::plan::conditions::Condition;
-use crate::rating::objective::{baseline_figures, objective};
+use crate::rating::objective::{baseline_figures, settle_objective};
 use crate::rating::scoring::Scoring;
 use crate::rating::trials::{BASELINE, Trials};
 
@@ -24,11 +23,7 @@ pub(super) fn begin<'a>(trials: &mut Trials<'a>, phase: usize) -> Result<Search<
     trials.enter(phase)?;
     trials.run(&[], &[(Condition::Scenario, seeds)])?;
     plan.check_baseline(&trials.measurements(BASELINE, seeds))?;
-
-    if trials.criteria().objectives.is_empty() {
-        let objective = objective(plan, &baseline_figures(trials, seeds)?);
-        trials.set_objectives(vec![objective.unwrap_or_else(Objective::error_rate)]);
-    }
+    settle_objective(trials)?;
 
     let scoring = Scoring::new(trials.criteria().clone(), baseline_figures(trials, seeds)?);
     Ok(Search::new(plan, scoring, trials)?)

@@ -10,7 +10,7 @@
 //! | confirm | `confirm`, `verdict` | held out | compares the winner with the baseline |
 //! | offer replicas | `second_replicas` | both | a second answer for an import with single replicas |
 //! | explain | `explain` | all | shares, evidence, curves and advice; makes the result |
-//! | contest, analyze | `contest`, `analysis` | held out | a campaign's presets and analysis |
+//! | contest | `contest` | held out | compares the winner with the presets; `analysis` follows on request |
 //!
 //! `allowance` keeps each within the budget, and `unfinished` reports on a search that ends early.
 //!
@@ -81,7 +81,7 @@ pub enum Phase {
     Confirming,
     /// It measures what each change gives, and looks for second answers.
     Explaining,
-    /// It analyzes the winner of a campaign; the text says how.
+    /// It analyzes the winner; the text says how.
     Analyzing(String),
 }
 
@@ -212,7 +212,6 @@ impl<'a> Run<'a> {
                 Stage::OfferReplicas => self.offer_replicas()?,
                 Stage::Explain => self.explain()?,
                 Stage::Contest => self.contest()?,
-                Stage::Analyze => self.analyze()?,
             }
         }
         Ok(())

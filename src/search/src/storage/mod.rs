@@ -126,14 +126,13 @@ pub enum EvolveError {
     },
     /// A pilot compares configurations with the baseline, and the baseline fails.
     #[error(
-        "{}: the baseline fails on the seeds of the pilot ({reason}), so that nothing can be \
+        "{search}: the baseline fails on the seeds of the pilot ({reason}), so that nothing can be \
          compared with it\nstart from a stack that runs (`stack`), or raise its limits \
-         (`run.events_max`, `run.pending_max` in [set])",
-        campaign.display()
+         (`run.events_max`, `run.pending_max`)"
     )]
     PilotFails {
-        /// The campaign's file.
-        campaign: PathBuf,
+        /// The campaign's file, or the scenario.
+        search: String,
         /// How it fails.
         reason: String,
     },

@@ -46,9 +46,10 @@ fn a_result_comes_with_that_of_the_baseline_on_the_same_seed() {
     let mut slow = other.clone();
     slow.health.heartbeat = hms_machine::Duration::from_millis(400);
     let table = hms_study::outcomes::Table::new(&cache, 2, &|_| true).unwrap();
-    let evaluator = campaign.evaluator(&table).unwrap();
+    let plan = bench.plan();
+    let trials = crate::rating::trials::Trials::new(&plan, &table);
     let measurements =
-        evaluator.measure(&[other, slow], &[hms_machine::Seed(1), hms_machine::Seed(2)]).unwrap();
+        trials.measure(&[other, slow], &[hms_machine::Seed(1), hms_machine::Seed(2)]).unwrap();
     let violations = |place: usize| campaign.goals.evaluate(&measurements[place]).violations[0];
     assert!(violations(0) == 0.0 && violations(1) < 0.0, "{} {}", violations(0), violations(1));
     assert_eq!(

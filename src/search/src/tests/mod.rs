@@ -63,6 +63,10 @@ impl Bench {
         self.folder.path().join(name)
     }
 
+    pub(crate) fn plan(&self) -> crate::SearchPlan {
+        crate::SearchPlan::of_campaign(&self.campaign(), false).unwrap()
+    }
+
     pub(crate) fn campaign(&self) -> SearchCampaign {
         load(&self.path("campaign.toml")).unwrap_or_else(|error| panic!("{error}"))
     }

@@ -10,13 +10,14 @@ use hms_results::{Build, Columns};
 use hms_study::trials::Step;
 
 use super::{Bench, CAMPAIGN};
+use crate::compare::early_stopping::{EarlyStoppingOptions, compare_early_stopping};
 use crate::plan::{SearchError, SearchPlan};
 use crate::result::folder::{History, StoredResult};
 use crate::result::summary::{SUMMARY, Summary};
 use crate::stages::evolve::SearchEnd;
 use crate::{
-    Baselines, EarlyStoppingOptions, EvolveError, FRONT, GENERATIONS, HISTORY, Opening, REPORT,
-    RESULT_FILE, SearchCampaign, SearchOptions, SearchResult, compare_early_stopping, tune,
+    Baselines, EvolveError, FRONT, GENERATIONS, HISTORY, Opening, REPORT, RESULT_FILE,
+    SearchCampaign, SearchOptions, SearchResult, tune,
 };
 
 /// A search and its verdict, stopped after `stop_after` trials.
@@ -156,7 +157,7 @@ fn races_stop_candidates_after_the_first_seeds_unless_they_are_off_or_a_tail_cou
 fn a_constraint_that_the_baseline_misses_comes_before_the_objective() {
     let constraint = ("overhead_cpu <= 0.5", "stack_messages <= base - 10");
     let result = Bench::new(CAMPAIGN).search(&[ONE_GENERATION, HEARTBEAT, constraint]);
-    let verdict = result.study.unwrap().verdict;
+    let verdict = result.study.unwrap();
     assert!(verdict.baseline().evaluation.violations[0] > 0.0);
     assert!(verdict.contenders[0].evaluation.violations[0] <= 0.0);
 }
@@ -212,10 +213,7 @@ fn several_objectives_relative_scenarios_and_islands_go_together() {
     ]);
     let messages = &result.confirmation.outcomes[0];
     assert!((messages.baseline - 1.0).abs() < 0.1, "{messages:?}");
-    assert_eq!(
-        messages.baseline,
-        result.study.unwrap().verdict.baseline().evaluation.objectives[0]
-    );
+    assert_eq!(messages.baseline, result.study.unwrap().baseline().evaluation.objectives[0]);
     assert_eq!(
         History::read(&bench.path("out")).unwrap().unwrap().objectives[0],
         messages.objective
@@ -288,11 +286,14 @@ fn a_baseline_that_fails_is_refused_if_constraints_need_it() {
         watch: &|_| true,
         show: &|_, _, _| {},
     };
-    let compared = compare_early_stopping(&bench.campaign(), options).map(|_| ()).unwrap_err();
-    assert!(matches!(compared, EvolveError::BaseFails { master_seed: 77, .. }), "{compared}");
-    let pilot = crate::pilot(&bench.campaign(), 2, &|_| true).unwrap_err();
+    let compared = compare_early_stopping(&bench.plan(), options).map(|_| ()).unwrap_err();
     assert!(
-        matches!(&pilot, EvolveError::PilotFails { reason, .. } if reason.contains("1000 events")),
+        matches!(compared, SearchError::Folder(EvolveError::BaseFails { master_seed: 77, .. })),
+        "{compared}"
+    );
+    let pilot = crate::pilot(&bench.plan(), 2, &|_| true).unwrap_err();
+    assert!(
+        matches!(&pilot, SearchError::Folder(EvolveError::PilotFails { reason, .. }) if reason.contains("1000 events")),
         "{pilot}"
     );
 }
@@ -301,7 +302,6 @@ fn a_baseline_that_fails_is_refused_if_constraints_need_it() {
 #[ignore = "long"]
 fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
     let bench = Bench::new(&CAMPAIGN.replace("most = 4", "most = 8"));
-    let campaign = bench.campaign();
     let cells = bench.path("stopping/cells.bin");
     let build = Build { version: "1".to_owned(), commit: None };
     let run_from = |master_seeds: &[Seed], share: f64, left: usize| {
@@ -323,10 +323,10 @@ fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
             watch: &watch,
             show,
         };
-        (compare_early_stopping(&campaign, options), ended.into_inner())
+        (compare_early_stopping(&bench.plan(), options), ended.into_inner())
     };
     let run = |left: usize| run_from(&[Seed(1), Seed(2)], 1.0, left);
-    assert!(matches!(run(5).0, Err(EvolveError::Interrupted)));
+    assert!(matches!(run(5).0, Err(SearchError::Folder(EvolveError::Interrupted))));
     let (found, _) = run(usize::MAX);
     let found = found.unwrap();
     assert_eq!(
@@ -335,19 +335,26 @@ fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
     );
     for round in &found.rounds {
         // Every new candidate runs on eight seeds.
-        assert!(round.complete.trials >= 3 * 6 * 8 && round.complete.generations == 3, "{round:?}");
+        assert!(
+            round.complete.progress.trials >= 3 * 6 * 8 && round.complete.progress.generation == 3,
+            "{round:?}"
+        );
         // With early stopping it takes more generations to spend as many trials, but for the seeds
         // of one more candidate, and the search runs them.
         assert!(
-            round.stopping.trials + 8 > round.complete.trials && round.stopping.generations > 3,
+            round.stopping.progress.trials + 8 > round.complete.progress.trials
+                && round.stopping.progress.generation > 3,
             "{round:?}"
         );
         assert!(
-            round.stopping.loss.is_some()
-                && round.complete.loss.is_some()
+            round.stopping.loss().is_some()
+                && round.complete.loss().is_some()
                 && round.improvement.is_some()
         );
-        assert!(round.base >= round.stopping.loss, "what both began from loses no less: {round:?}");
+        assert!(
+            round.base >= round.stopping.loss(),
+            "what both began from loses no less: {round:?}"
+        );
     }
     assert!(found.times() <= 1.0 && found.improvement.is_some());
     let (again, ran) = run(usize::MAX);
@@ -360,19 +367,18 @@ fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
     );
     let short = &of_one(0.3).rounds[0];
     let long = &found.rounds[0];
-    assert_eq!(short.complete.trials, long.complete.trials);
+    assert_eq!(short.complete.progress.trials, long.complete.progress.trials);
     assert!(
-        short.stopping.trials >= short.complete.trials * 3 / 10
-            && short.stopping.trials < short.complete.trials,
+        short.stopping.progress.trials >= short.complete.progress.trials * 3 / 10
+            && short.stopping.progress.trials < short.complete.progress.trials,
         "{short:?}"
     );
-    assert!(short.stopping.generations < long.stopping.generations, "{short:?}");
+    assert!(short.stopping.progress.generation < long.stopping.progress.generation, "{short:?}");
 }
 
 #[test]
 fn a_file_that_is_no_log_of_trials_is_refused_and_left_as_it_is() {
     let bench = Bench::new(CAMPAIGN);
-    let campaign = bench.campaign();
     let letter = bench.path("letter.toml");
     let build = Build { version: "1".to_owned(), commit: None };
     fs::write(&letter, "dear").unwrap();
@@ -386,7 +392,7 @@ fn a_file_that_is_no_log_of_trials_is_refused_and_left_as_it_is() {
         watch: &|_| true,
         show: &|_, _, _| {},
     };
-    let error = compare_early_stopping(&campaign, options).map(|_| ()).unwrap_err().to_string();
+    let error = compare_early_stopping(&bench.plan(), options).map(|_| ()).unwrap_err().to_string();
     assert!(
         error.contains("letter.toml is not a log of trials")
             && error.contains("choose another --cells"),

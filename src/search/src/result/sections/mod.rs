@@ -1,4 +1,4 @@
-//! What a campaign adds to the report and the folder of its search.
+//! What presets and an analysis add to the report and the folder of a search.
 //!
 //! Nothing in it depends on the machine or on how often the search was interrupted.
 
@@ -10,13 +10,14 @@ use std::path::Path;
 
 use hms_evolve::proof::bootstrap::Interval;
 use hms_inputs::files::{self, FileError};
+use hms_machine::Seed;
 use hms_machine::format::four_digits_or_exponent;
 use hms_results::markdown::plain;
 use hms_results::plots::search::{Fall, waterfall};
 use hms_study::presets::DEFAULT;
 
 pub use self::references::confirmed;
-use crate::plan::KNEE;
+use crate::plan::{KNEE, SearchPlan, WINNER};
 use crate::stages::analysis::{AblationStep, SEEDS_MAX};
 use crate::stages::answer::study::{BEST, Study};
 
@@ -28,7 +29,10 @@ const UNCORRECTED: &str = "These 95 % intervals are not corrected for multiple c
 
 /// A report in the making.
 struct Report<'a> {
+    plan: &'a SearchPlan,
     study: &'a Study,
+    /// The held-out seeds.
+    seeds: &'a [Seed],
     text: String,
 }
 
@@ -45,7 +49,7 @@ impl Report<'_> {
         rows: impl Iterator<Item = Vec<String>>,
     ) {
         let mut head = Vec::from_iter(first.iter().map(|name| name.to_string()));
-        for target in &self.study.campaign.goals.targets {
+        for target in &self.study.goals.targets {
             head.extend(of_targets.iter().map(|name| name.replace('_', &plain(&target.name))));
         }
         self.paragraph(table(head, rows).trim_end());
@@ -53,7 +57,7 @@ impl Report<'_> {
 
     /// A loss in the unit of its target.
     fn value(&self, target: usize, loss: Option<f64>) -> String {
-        let shown = loss.map(|loss| self.study.campaign.goals.targets[target].shown(loss));
+        let shown = loss.map(|loss| self.study.goals.targets[target].shown(loss));
         shown.map_or("–".to_owned(), four_digits_or_exponent)
     }
 }
@@ -66,8 +70,8 @@ pub(super) fn table(head: Vec<String>, rows: impl Iterator<Item = Vec<String>>) 
 }
 
 /// The sections that follow those of every search.
-pub(crate) fn sections(study: &Study) -> String {
-    let mut report = Report { study, text: "\n".to_owned() };
+pub(crate) fn sections(plan: &SearchPlan, study: &Study, seeds: &[Seed]) -> String {
+    let mut report = Report { plan, study, seeds, text: "\n".to_owned() };
     report.verdict();
     if let Some(analysis) = &study.analysis {
         report.limits(analysis);
@@ -87,7 +91,7 @@ pub(crate) fn remove(folder: &Path) -> Result<(), FileError> {
     for entry in std::fs::read_dir(folder.join(BEST)).into_iter().flatten().flatten() {
         let name = entry.file_name();
         let stem = name.to_str().and_then(|name| name.strip_suffix(".toml"));
-        if stem.is_some_and(|stem| stem == KNEE || stem.starts_with("best-")) {
+        if stem.is_some_and(|stem| [KNEE, WINNER].contains(&stem) || stem.starts_with("best-")) {
             files::remove(&entry.path())?;
         }
     }
@@ -95,10 +99,9 @@ pub(crate) fn remove(folder: &Path) -> Result<(), FileError> {
 }
 
 /// Writes the whole stack of each choice, and the chart of the ablation.
-pub(crate) fn write(folder: &Path, study: &Study) -> Result<(), FileError> {
+pub(crate) fn write(folder: &Path, plan: &SearchPlan, study: &Study) -> Result<(), FileError> {
     remove(folder)?;
-    let Study { campaign, verdict, analysis, .. } = study;
-    for choice in &verdict.contenders[..verdict.chosen] {
+    for choice in study.choices() {
         let text = hms_trial::render_stack(&choice.configuration);
         files::replace(&folder.join(BEST).join(format!("{}.toml", choice.name)), text.as_bytes())?;
     }
@@ -106,20 +109,21 @@ pub(crate) fn write(folder: &Path, study: &Study) -> Result<(), FileError> {
         label: format!("{} = {}", change.name, change.to),
         share: gains[0].map_or((0.0, 0.0, 0.0), |gain| (gain.estimate, gain.low, gain.high)),
     };
-    let steps = Vec::from_iter(analysis.iter().flat_map(|analysis| &analysis.path).map(fall));
+    let steps = Vec::from_iter(study.analysis.iter().flat_map(|analysis| &analysis.path).map(fall));
     if steps.is_empty() {
         return Ok(());
     }
-    let title =
-        format!("{}: ablation of the gain in {}", campaign.name, campaign.goals.targets[0].name);
-    let about =
-        format!("{} paired held-out seeds, 95 % intervals", verdict.seeds.len().min(SEEDS_MAX));
+    let title = format!("{}: ablation of the gain in {}", plan.name(), study.goals.targets[0].name);
+    let about = format!(
+        "{} paired held-out seeds, 95 % intervals",
+        study.baseline().measurements.len().min(SEEDS_MAX)
+    );
     files::replace(&folder.join(ABLATION), &waterfall(&title, &about, start(study), &steps))
 }
 
 /// What the baseline is called.
 fn start(study: &Study) -> &'static str {
-    if study.campaign.has_own_baseline() { "baseline" } else { DEFAULT }
+    if study.has_own_baseline() { "baseline" } else { DEFAULT }
 }
 
 /// `+31.2 % [+28.0, +34.1]`.

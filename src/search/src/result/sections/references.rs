@@ -77,7 +77,7 @@ impl Report<'_> {
             "`{}` of the best of each generation, on the same {} held-out seeds under that \
              generation's conditions. The last column refers to the lowest loss, including that of \
              a fresh search of the same length. The verdict is about the last conditions.",
-            self.study.campaign.goals.targets[0].name, first.seeds
+            self.study.goals.targets[0].name, first.seeds
         ));
     }
 

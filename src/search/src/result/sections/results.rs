@@ -15,43 +15,49 @@ const SEEDS_NAMED: usize = 5;
 
 impl Report<'_> {
     pub(super) fn verdict(&mut self) {
-        let Study { campaign, verdict, .. } = self.study;
-        let row = |(place, contender): (usize, &Contender)| {
-            let missed = campaign.goals.missed(&contender.evaluation, &contender.measurements);
+        let Study { goals, contenders, .. } = self.study;
+        let row = |contender: &Contender| {
+            let missed = goals.missed(&contender.evaluation, &contender.measurements);
             let mut fields = vec![plain(&contender.name)];
-            for (at, target) in campaign.goals.targets.iter().enumerate() {
+            for (at, target) in goals.targets.iter().enumerate() {
                 let value = self.value(at, contender.evaluation.objectives.get(at).copied());
                 fields.push(format!("{value} {}", target.unit()));
-                fields.push(verdict.against(place, at).map_or_else(String::new, improvement));
+                fields.push(
+                    contender
+                        .challenges
+                        .first()
+                        .map_or_else(String::new, |all| improvement(&all[at])),
+                );
             }
             fields.push(if missed.is_empty() { "met".to_owned() } else { missed.join(", ") });
             fields
         };
-        let rows = Vec::from_iter(verdict.contenders.iter().enumerate().map(row));
+        let rows = Vec::from_iter(contenders.iter().map(row));
         let mut head = vec!["configuration".to_owned()];
-        for target in &campaign.goals.targets {
+        for target in &goals.targets {
             head.extend([plain(&target.name), "the winner improves it by".to_owned()]);
         }
         head.push("constraints".to_owned());
-        self.paragraph(format!("## Verdict on {} held-out seeds", verdict.seeds.len()));
+        self.paragraph(format!("## Verdict on {} held-out seeds", self.seeds.len()));
         self.paragraph(crate::result::sections::table(head, rows.into_iter()).trim_end());
-        self.paragraph(
-            "The winner is the row `knee`: the best configuration or, with several objectives, the \
+        self.paragraph(format!(
+            "The winner is the row `{}`: the best configuration or, with several objectives, the \
              best trade-off. An improvement is the share by which its loss is lower, seed by seed. \
              The 95 % interval and p belong to one sign-flip test, with Holm's correction. A missed \
              constraint whose interval extends below 0 may be met on other seeds.",
-        );
+            contenders[0].name
+        ));
     }
 
     pub(super) fn limits(&mut self, analysis: &Analysis) {
-        let Study { campaign, verdict, .. } = self.study;
+        let (study, goals) = (self.study, &self.study.goals);
         self.paragraph("## Confidence and limits of the result");
-        for (at, target) in campaign.goals.targets.iter().enumerate() {
+        for (at, target) in goals.targets.iter().enumerate() {
             let loss = |side: &Contender, case: usize| {
-                Some(campaign.goals.losses(&side.measurements[case]).ok()?[at]?.value)
+                Some(goals.losses(&side.measurements[case]).ok()?[at]?.value)
             };
-            let losses = verdict.seeds.iter().enumerate().filter_map(|(case, seed)| {
-                Some((seed.0, loss(verdict.baseline(), case)?, loss(&verdict.contenders[0], case)?))
+            let losses = self.seeds.iter().enumerate().filter_map(|(case, seed)| {
+                Some((seed.0, loss(study.baseline(), case)?, loss(&study.contenders[0], case)?))
             });
             let worse = ranked(losses.filter(|(_, old, new)| new > old), |(_, old, new)| new - old);
             let named = worse.iter().take(SEEDS_NAMED).map(|(seed, old, new)| {
@@ -62,7 +68,7 @@ impl Report<'_> {
                 "The winner's loss in `{}` is higher than the baseline's on {} of {} seeds.{}",
                 target.name,
                 worse.len(),
-                verdict.seeds.len(),
+                self.seeds.len(),
                 String::from_iter(named)
             ));
         }
@@ -86,7 +92,8 @@ impl Report<'_> {
     }
 
     pub(super) fn search(&mut self) {
-        let campaign = &self.study.campaign;
+        let Some(campaign) = self.plan.campaign() else { return };
+        let goals = &campaign.goals;
         self.paragraph("## What was searched");
         if !campaign.description.is_empty() {
             self.paragraph(plain(&campaign.description));
@@ -96,9 +103,9 @@ impl Report<'_> {
                 .join(", ");
         self.text +=
             &format!("- Scenarios: {scenarios} ({:?} over scenarios).\n", campaign.combination);
-        let objectives = Vec::from_iter(campaign.goals.targets.iter().map(formula));
+        let objectives = Vec::from_iter(goals.targets.iter().map(formula));
         self.text += &format!("- Objectives: {}.\n", objectives.join(", "));
-        for constraint in &campaign.goals.constraints {
+        for constraint in &goals.constraints {
             let how = if constraint.probability.is_none() { " on average over seeds" } else { "" };
             let base =
                 if constraint.base { " (`base`: the baseline on the same seeds)" } else { "" };

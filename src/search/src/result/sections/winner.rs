@@ -48,11 +48,10 @@ impl Report<'_> {
     }
 
     pub(super) fn sensitivity(&mut self, of_targets: &[Sensitivity]) {
-        let campaign = &self.study.campaign;
-        let names = Vec::from_iter(campaign.genes.tunables().map(|tunable| code(tunable.name)));
+        let names = Vec::from_iter(self.plan.genes().iter().map(|gene| code(&gene.name())));
         let percent = |share: f64| format!("{:.0} %", 100.0 * share);
         self.paragraph("## Sensitivity");
-        for (target, found) in campaign.goals.targets.iter().zip(of_targets) {
+        for (target, found) in self.study.goals.targets.iter().zip(of_targets) {
             let end =
                 if found.effects.is_empty() { " no gene has a significant effect." } else { "" };
             self.paragraph(format!(

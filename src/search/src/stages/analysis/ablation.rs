@@ -28,13 +28,13 @@ impl Analyst<'_> {
         changes: &[Change],
     ) -> Result<Vec<AblationStep>, Stopped> {
         (self.show)("what each change gains");
-        let goals = &self.campaign.goals;
-        let base = self.campaign.genes.base();
+        let (goals, plan) = (&self.study.goals, self.trials.plan);
+        let base = plan.inputs().stack();
         let mut stacks = vec![base.clone()];
         let mut so_far = Changes::new();
         for change in changes {
             so_far.insert(change.position, winner[&change.position]);
-            stacks.push(repair(self.campaign.space.apply(&so_far), base));
+            stacks.push(repair(plan.space.apply(&so_far), base));
         }
         let rows = self.measure(&stacks, SEEDS_MAX)?;
         let start = goals.evaluate(&rows[0]).objectives;

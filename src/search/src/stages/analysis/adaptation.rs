@@ -11,12 +11,11 @@ use hms_stack::Configuration;
 use hms_study::outcomes::Stopped;
 
 use super::Analyst;
-use super::control::control_search;
 
 /// The distance from the optimum at which it counts as reached.
 const NEAR: f64 = 0.05;
 /// Seeds at most.
-const SEEDS_MAX: usize = 40;
+pub(crate) const SEEDS_MAX: usize = 40;
 
 /// A phase, and how well the search adapted to it.
 #[derive(Clone, Debug, PartialEq)]
@@ -45,38 +44,29 @@ impl Adaptation {
 }
 
 impl Analyst<'_> {
-    /// Measures the leader of each generation in its phase, if there are several.
-    pub(crate) fn adaptation(&self, leaders: &[Configuration]) -> Result<Vec<Adaptation>, Stopped> {
-        let campaign = self.campaign;
-        let seeds = &self.verdict.seeds[..self.verdict.seeds.len().min(SEEDS_MAX)];
+    /// Measures the leader of each generation in its phase, if there are several. `fresh` has the loss
+    /// of a new search in each.
+    pub(crate) fn adaptation(
+        &self,
+        leaders: &[Configuration],
+        fresh: &[Option<f64>],
+    ) -> Result<Vec<Adaptation>, Stopped> {
+        let (seeds, starts) = (self.first_seeds(SEEDS_MAX), self.trials.plan.phase_starts());
         let mut found = Vec::new();
-        for phase in (0..=campaign.phases.len()).filter(|_| !campaign.phases.is_empty()) {
-            let evaluator = campaign.evaluator_in(phase, self.evaluator.table)?;
-            let (begin, end) = campaign.span(phase);
+        for (phase, &begin) in starts.iter().enumerate().filter(|_| starts.len() > 1) {
+            let trials = self.trials.for_verdict_in(phase)?;
             let losses = |stacks: &[Configuration]| -> Result<Vec<Option<f64>>, Stopped> {
-                let rows = evaluator.measure(stacks, seeds)?;
-                Ok(rows
-                    .iter()
-                    .map(|row| campaign.goals.evaluate(row).objectives.first().copied())
-                    .collect())
+                let loss =
+                    |row: &Vec<_>| self.study.goals.evaluate(row).objectives.first().copied();
+                Ok(trials.measure(stacks, seeds)?.iter().map(loss).collect())
             };
-            let [first, last] =
-                [begin, end].map(|generation| leaders.len().min(generation as usize));
-            let mut fresh = None;
-            if phase > 0 {
-                let mut again = campaign.without_limits(evaluator.scenarios);
-                again.settings.generations = end - begin;
-                let show = |trials| (self.show)(&format!("a fresh search: {trials} trials"));
-                fresh = control_search(&again, &[], evaluator.table, &|progress| {
-                    show(progress.trials)
-                })?
-                .1;
-            }
+            let end = starts.get(phase + 1).copied().unwrap_or(u64::MAX);
+            let [first, last] = [begin, end].map(|start| start.min(leaders.len() as u64) as usize);
             found.push(Adaptation {
                 begin,
                 before: losses(&leaders[first.saturating_sub(1)..first])?.pop().flatten(),
                 bests: losses(&leaders[first..last])?,
-                fresh: losses(fresh.as_slice())?.pop().flatten(),
+                fresh: fresh[phase],
                 seeds: seeds.len(),
             });
         }

@@ -4,10 +4,8 @@
 //! baseline on both: its loss as a share of the baseline's loss. A finalist falls back if that
 //! share is greater by 30 % or more on held-out seeds.
 
-use hms_evolve::noise::seeds::SeedPlan;
 use hms_stack::Configuration;
 use hms_study::outcomes::Stopped;
-use hms_study::outcomes::seeds::first_seeds;
 
 use super::Analyst;
 
@@ -51,14 +49,13 @@ impl Analyst<'_> {
     /// Measures the finalists on the seeds that all of them have met, and on held-out ones.
     pub(crate) fn confirm(&self, finalists: &[Configuration]) -> Result<Confirmation, Stopped> {
         (self.show)("the finalists");
-        let settings = &self.campaign.settings;
-        let stacks = [std::slice::from_ref(self.campaign.genes.base()), finalists].concat();
-        let search =
-            first_seeds(&SeedPlan::new(settings.master_seed).search, settings.member_seeds());
-        let before = self.evaluator.measure(&stacks, &search)?;
+        let plan = self.trials.plan;
+        let stacks = [std::slice::from_ref(plan.inputs().stack()), finalists].concat();
+        let search = plan.seeds.of_members();
+        let before = self.trials.measure(&stacks, search)?;
         let after = self.measure(&stacks, SEEDS_MIN.max(self.budget() / stacks.len()))?;
         let loss =
-            |measurements| self.campaign.goals.evaluate(measurements).objectives.first().copied();
+            |measurements| self.study.goals.evaluate(measurements).objectives.first().copied();
         let mut losses =
             before.iter().zip(&after).map(|(before, after)| loss(before).zip(loss(after)));
         let base = losses.next().flatten();

@@ -1,16 +1,12 @@
 //! Analysis of a finished search: what caused the winner's gain, how robust it is, what the genes
 //! do, and whether the evolutionary search was worth its cost.
 //!
-//! Every winner of a campaign is compared with its `contenders`. The rest runs on request, on
-//! held-out seeds. `pilot` and `early_stopping` measure a campaign without searching in a folder.
+//! It runs on request, on held-out seeds. `pilot` measures a plan without searching.
 
 pub(crate) mod ablation;
-mod adaptation;
-mod baselines;
+pub(crate) mod adaptation;
 mod confirmation;
 pub(crate) mod contenders;
-pub(crate) mod control;
-pub(crate) mod early_stopping;
 mod other_scenarios;
 mod parts;
 pub(crate) mod pilot;
@@ -18,21 +14,20 @@ pub(crate) mod robustness;
 mod sensitivity;
 
 use hms_evolve::proof::bootstrap::Interval;
+use hms_machine::Seed;
 use hms_stack::Configuration;
 use hms_study::outcomes::Stopped;
 use hms_study::trials::Measured;
 
 pub use self::ablation::AblationStep;
 pub use self::adaptation::Adaptation;
-pub use self::baselines::Baseline;
 pub use self::confirmation::{Confirmation, UNCONFIRMED_FROM};
-use self::contenders::HeldOutVerdict;
 pub use self::other_scenarios::{OtherScenario, ScenarioResult};
 pub use self::parts::Part;
 pub use self::robustness::Robustness;
 pub use self::sensitivity::Sensitivity;
-use crate::campaign::SearchCampaign;
-use crate::goals::evaluator::Evaluator;
+use crate::rating::trials::Trials;
+use crate::stages::answer::study::Study;
 
 /// The most held-out seeds on which variants of the winner run.
 pub(crate) const SEEDS_MAX: usize = 20;
@@ -59,31 +54,50 @@ pub struct Analysis {
     pub adaptation: Vec<Adaptation>,
 }
 
+/// A reference method, compared with the winner.
+#[derive(Clone, Debug)]
+pub struct Baseline {
+    /// Its name.
+    pub name: &'static str,
+    /// Trials that it has taken.
+    pub trials: u64,
+    /// The configuration that it found.
+    pub configuration: Configuration,
+    /// Its mean losses on the held-out seeds; empty if it fails.
+    pub losses: Vec<f64>,
+    /// By what share the winner's loss is lower.
+    pub improvements: Gains,
+}
+
 /// What all parts of an analysis need.
 pub(crate) struct Analyst<'a> {
-    pub(crate) campaign: &'a SearchCampaign,
-    /// That of the last phase, in which the winner is judged.
-    pub(crate) evaluator: &'a Evaluator<'a>,
-    pub(crate) verdict: &'a HeldOutVerdict,
-    /// The trials of the search.
-    pub(crate) trials: u64,
+    /// Those of the last phase, in which the winner is judged.
+    pub(crate) trials: &'a Trials<'a>,
+    pub(crate) study: &'a Study,
+    /// The held-out seeds.
+    pub(crate) seeds: &'a [Seed],
     /// Is told what is being measured.
     pub(crate) show: &'a dyn Fn(&str),
 }
 
-impl Analyst<'_> {
-    /// The rows of some stacks on the first so many held-out seeds.
+impl<'a> Analyst<'a> {
+    /// The first so many held-out seeds, or all.
+    pub(crate) fn first_seeds(&self, count: usize) -> &'a [Seed] {
+        &self.seeds[..count.min(self.seeds.len())]
+    }
+
+    /// The rows of some stacks on these.
     fn measure(
         &self,
         stacks: &[Configuration],
         seeds: usize,
     ) -> Result<Vec<Vec<Measured>>, Stopped> {
-        self.evaluator.measure(stacks, &self.verdict.seeds[..seeds.min(self.verdict.seeds.len())])
+        self.trials.measure(stacks, self.first_seeds(seeds))
     }
 
     /// The seeds that one of the parts may take in all: a quarter of the search's, within limits.
     fn budget(&self) -> usize {
-        (self.trials as usize / 4 / self.campaign.scenarios.len()).clamp(40, 240)
+        (self.study.trials as usize / 4 / self.trials.plan.scenarios().len()).clamp(40, 240)
     }
 }
 

@@ -4,7 +4,7 @@
 use hms_machine::statistics::mean;
 use hms_stack::Configuration;
 use hms_study::objectives::place;
-use hms_study::outcomes::{Cases, Occasion, Setback, Size, Stopped};
+use hms_study::outcomes::{Cases, Occasion, Setback, Stopped};
 use hms_trial::ObjectiveKind;
 
 use super::{Analysis, Analyst};
@@ -75,8 +75,8 @@ impl Analyst<'_> {
         &self,
         analysis: Option<&Analysis>,
     ) -> Result<Vec<OtherScenario>, Stopped> {
-        let Analyst { verdict, evaluator, .. } = self;
-        let choices = verdict.contenders[..verdict.chosen].iter();
+        let (study, plan) = (self.study, self.trials.plan);
+        let choices = study.choices().iter();
         let mut named =
             Vec::from_iter(choices.map(|choice| (choice.name.as_str(), &choice.configuration)));
         let mut ways = Alteration::ORDINARY.to_vec();
@@ -86,15 +86,15 @@ impl Analyst<'_> {
             );
             ways.extend(Alteration::HARSH);
         }
-        let own = evaluator.scenarios;
+        let own = plan.named_scenarios();
         let mut found = Vec::new();
         for round in 0..own.len().min(SCENARIOS) {
             for (position, way) in ways.iter().enumerate() {
                 let Ok(scenario) = way.of(&own[(position + round) % own.len()]) else { continue };
                 let cases = Cases {
-                    baseline: scenario.inputs.with_stack(evaluator.baseline.clone()),
-                    seeds: verdict.seeds.iter().copied().take(SEEDS).collect(),
-                    size: Size::Whole,
+                    baseline: scenario.inputs,
+                    seeds: self.first_seeds(SEEDS).to_vec(),
+                    size: plan.sizes.survivors,
                     occasion: if *way == Alteration::Calm {
                         Occasion::Calm
                     } else {
@@ -107,8 +107,8 @@ impl Analyst<'_> {
                     name: scenario.name,
                     baseline: self.result_in(
                         &cases,
-                        &verdict.baseline().name,
-                        evaluator.baseline,
+                        &study.baseline().name,
+                        plan.inputs().stack(),
                     )?,
                     others: others.collect::<Result<_, _>>()?,
                     seeds: cases.seeds.len(),
@@ -125,7 +125,7 @@ impl Analyst<'_> {
         name: &str,
         stack: &Configuration,
     ) -> Result<ScenarioResult, Stopped> {
-        let table = self.evaluator.table;
+        let table = self.trials.table;
         let setback = cases.judge(table, stack, SEEDS)?.setbacks().next();
         let measurements =
             &table.objectives(&[cases.baseline.with_stack(stack.clone())], &cases.seeds)?[0];

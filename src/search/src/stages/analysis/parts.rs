@@ -25,26 +25,27 @@ pub struct Part {
 impl Analyst<'_> {
     /// Leaves out the faults that all seeds have, or too few for a test.
     pub(crate) fn parts(&self) -> Result<Vec<Part>, Stopped> {
-        let Analyst { campaign, evaluator, verdict, .. } = self;
-        let goals = &campaign.goals;
-        let winner = &verdict.contenders[0];
-        let presets = (0..goals.targets.len()).filter_map(|target| verdict.best_preset(target));
-        let rivals = BTreeSet::from_iter(presets.chain([verdict.first_preset - 1]));
+        let Analyst { trials, study, seeds, .. } = *self;
+        let (goals, winner) = (&study.goals, &study.contenders[0]);
+        let scenarios = trials.plan.named_scenarios();
+        let presets = (0..goals.targets.len()).filter_map(|target| study.best_preset(target));
+        let presets = BTreeSet::from_iter(presets).into_iter().map(|at| &study.contenders[at]);
+        let rivals = Vec::from_iter([study.baseline()].into_iter().chain(presets));
+
         let mut parts = Vec::new();
         let mut faults: BTreeMap<String, BTreeSet<usize>> = BTreeMap::new();
-        for (position, scenario) in evaluator.scenarios.iter().enumerate() {
-            for rival in rivals.iter().filter(|_| evaluator.scenarios.len() > 1) {
-                let rival = &verdict.contenders[*rival];
-                let stacks = [rival, winner].map(|side| side.configuration.clone());
-                let rows = evaluator.measure_in(position, &stacks, &verdict.seeds)?;
+        for (position, scenario) in scenarios.iter().enumerate() {
+            for rival in rivals.iter().filter(|_| scenarios.len() > 1) {
+                let stacks = [*rival, winner].map(|side| side.configuration.clone());
+                let rows = trials.measure_in(position, &stacks, seeds)?;
                 parts.push(Part {
                     name: scenario.name.clone(),
                     rival: rival.name.clone(),
-                    seeds: verdict.seeds.len(),
+                    seeds: seeds.len(),
                     gains: goals.gains(&rows[0], &rows[1]),
                 });
             }
-            for (case, seed) in verdict.seeds.iter().enumerate() {
+            for (case, seed) in seeds.iter().enumerate() {
                 for fault in
                     &scenario.inputs.with_seed(*seed).trial().simulation().model.schedule.faults
                 {
@@ -53,12 +54,12 @@ impl Analyst<'_> {
                 }
             }
         }
-        faults.retain(|_, cases| (PAIRS_MIN..verdict.seeds.len()).contains(&cases.len()));
+        faults.retain(|_, cases| (PAIRS_MIN..seeds.len()).contains(&cases.len()));
         for (name, cases) in faults {
             let select = |measurements: &[Measured]| {
                 Vec::from_iter(cases.iter().map(|case| measurements[*case].clone()))
             };
-            let baseline = verdict.baseline();
+            let baseline = study.baseline();
             let gains = goals.gains(&select(&baseline.measurements), &select(&winner.measurements));
             parts.push(Part { name, rival: baseline.name.clone(), seeds: cases.len(), gains });
         }

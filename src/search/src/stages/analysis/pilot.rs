@@ -1,4 +1,4 @@
-//! The budget advisor: a few trials that estimate how many a campaign needs.
+//! The budget advisor: a few trials that estimate how many a search needs.
 //!
 //! The baseline and some of its one-gene mutants run on the same few seeds. The results show how
 //! noisy the objectives are and how much of the noise two configurations share (the variance of a
@@ -19,8 +19,11 @@ use hms_study::outcomes::Table;
 use hms_study::outcomes::seeds::first_seeds;
 use hms_study::trials::{Measured, Step};
 
-use crate::campaign::SearchCampaign;
 use crate::campaign::settings::PAIRS_MIN;
+use crate::goals::{Goals, Target};
+use crate::plan::{SearchError, SearchPlan};
+use crate::rating::objective::settle_objective;
+use crate::rating::trials::Trials;
 use crate::storage::EvolveError;
 
 /// Mutants of a pilot.
@@ -33,8 +36,8 @@ pub const CLAIM: f64 = 0.15;
 /// What a pilot says about one target.
 #[derive(Clone, Debug)]
 pub struct Advice {
-    /// Place among the targets.
-    pub target: usize,
+    /// What it is about.
+    pub target: Target,
     /// Mean loss of the baseline.
     pub mean: f64,
     /// Its standard deviation over seeds.
@@ -44,7 +47,7 @@ pub struct Advice {
     pub ratio: Option<f64>,
     /// Standard deviation of the difference to the baseline, median over mutants that differ.
     pub difference: f64,
-    /// Probability that the campaign's held-out seeds prove [`CLAIM`]; `None` if no difference
+    /// Probability that the plan's held-out seeds prove [`CLAIM`]; `None` if no difference
     /// varies over the seeds of the pilot, which says nothing about other seeds.
     pub power: Option<f64>,
     /// Held-out seeds for a probability of 0.9; `None` beyond 10,000, and if the probability is not
@@ -60,6 +63,10 @@ pub struct Advice {
 pub struct Pilot {
     /// Target by target.
     pub advice: Vec<Advice>,
+    /// The held-out seeds of the plan.
+    pub held_out: usize,
+    /// Its search seeds at most.
+    pub search_seeds: usize,
     /// Trials of the pilot.
     pub trials: u64,
     /// Seconds of one thread per trial.
@@ -78,63 +85,50 @@ impl Pilot {
 /// Runs a pilot on this many threads (0: one per core).
 ///
 /// # Errors
-/// [`EvolveError::Threads`], [`EvolveError::Interrupted`], and [`EvolveError::PilotFails`] if the
-/// baseline fails.
+/// [`SearchError`], with [`EvolveError::PilotFails`] if the baseline fails.
 pub fn pilot(
-    campaign: &SearchCampaign,
+    plan: &SearchPlan,
     jobs: usize,
     watch: &(dyn Fn(Step) -> bool + Sync),
-) -> Result<Pilot, EvolveError> {
+) -> Result<Pilot, SearchError> {
     let cache = Cache::new();
-    let table = Table::new(&cache, jobs, watch)?;
-    let evaluator = campaign.evaluator(&table)?;
-    let seeds = first_seeds(&SeedPlan::new(campaign.settings.master_seed).search, SEEDS);
-    let configurations = mutants(campaign, MUTANTS);
+    let table = Table::new(&cache, jobs, watch).map_err(EvolveError::from)?;
     let began = WallInstant::now();
-    let measurements = evaluator.measure(&configurations, &seeds)?;
-    if let Some(reason) = campaign.goals.evaluate(&measurements[0]).failure {
-        return Err(EvolveError::PilotFails { campaign: campaign.path.clone(), reason });
+    let mut trials = Trials::in_phase(plan, &table, plan.last_phase())?;
+    settle_objective(&mut trials)?;
+
+    let goals = trials.criteria().goals();
+    let seeds = first_seeds(&SeedPlan::new(plan.seed).search, SEEDS);
+    let measurements = trials.measure(&mutants(plan), &seeds)?;
+    if let Some(reason) = goals.evaluate(&measurements[0]).failure {
+        return Err(EvolveError::PilotFails { search: plan.source(), reason }.into());
     }
-    let trials = cache.computed_and_known().0;
-    let threads = table.runner().threads();
+
+    let (trials, threads) = (cache.computed_and_known().0, table.runner().threads());
     let trial_seconds = began.elapsed().as_secs_f64() * threads as f64 / trials.max(1) as f64;
-    let advice = (0..campaign.goals.targets.len())
-        .map(|target| advise(campaign, &measurements, target))
-        .collect();
-    Ok(Pilot { advice, trials, trial_seconds, threads })
+    let (held_out, search_seeds) = (plan.seeds.held_out_min, plan.seeds.search_max);
+    let advise = |target| advise(&goals, &measurements, target, held_out as u64);
+    let advice = (0..goals.targets.len()).map(advise).collect();
+    Ok(Pilot { advice, held_out, search_seeds, trials, trial_seconds, threads })
 }
 
-/// The baseline, and so many configurations that differ from it in one gene each.
-fn mutants(campaign: &SearchCampaign, count: usize) -> Vec<Configuration> {
-    let mut rng = Rng::new(campaign.settings.master_seed.derive("evolve/pilot", 0), 0);
-    let space = &campaign.space;
-    let base = campaign.genes.encode(campaign.genes.base());
-    let mut found = vec![campaign.genes.decode(&base)];
-    // A gene that is drawn again may mean the same; the number of tries is limited because there
-    // may not be enough mutants.
-    for _ in 0..50 * count {
-        if found.len() > count {
-            break;
-        }
-        let mutant = if base.is_empty() {
-            // All its genes are those of calls and services.
-            let gene = rng.below(space.genes.len());
-            space.apply(&ChangeList::from([(gene, rng.below(space.genes[gene].values.len()))]))
-        } else {
-            let mut genome = base.clone();
-            let gene = rng.below(genome.len());
-            genome[gene] = rng.uniform();
-            campaign.genes.decode(&genome)
-        };
-        if !found.contains(&mutant) {
-            found.push(mutant);
+/// The baseline, and some configurations that differ from it in one gene each.
+fn mutants(plan: &SearchPlan) -> Vec<Configuration> {
+    let mut rng = Rng::new(plan.seed.derive("evolve/pilot", 0), 0);
+    let mut found = vec![plan.inputs().stack().clone()];
+    // There may not be enough mutants.
+    for _ in 0..50 * MUTANTS {
+        let gene = rng.below(plan.genes().len());
+        let changes = ChangeList::from([(gene, rng.below(plan.genes()[gene].values.len()))]);
+        if found.len() <= MUTANTS && plan.space.is_valid(&changes) {
+            found.extend(Some(plan.space.apply(&changes)).filter(|new| !found.contains(new)));
         }
     }
     found
 }
 
-fn advise(campaign: &SearchCampaign, measurements: &[Vec<Measured>], target: usize) -> Advice {
-    let pairs = |row: &[Measured]| campaign.goals.pairs(&measurements[0], row, target);
+fn advise(goals: &Goals, measurements: &[Vec<Measured>], target: usize, held_out: u64) -> Advice {
+    let pairs = |row: &[Measured]| goals.pairs(&measurements[0], row, target);
     let variance = |pairs: &[(f64, f64)], value: fn(&(f64, f64)) -> f64| {
         let center = mean(pairs.iter().map(value)).unwrap_or(0.0);
         let squares = pairs.iter().map(|pair| (value(pair) - center) * (value(pair) - center));
@@ -151,9 +145,9 @@ fn advise(campaign: &SearchCampaign, measurements: &[Vec<Measured>], target: usi
         differences.extend(both.iter().any(|pair| pair.0 != pair.1).then(|| apart.sqrt()));
     }
     let difference = median(&mut differences).unwrap_or(0.0);
-    let (power, seeds_needed) = chances(mean, difference, campaign.settings.held_out);
+    let (power, seeds_needed) = chances(mean, difference, held_out);
     Advice {
-        target,
+        target: goals.targets[target].clone(),
         mean,
         deviation: variance(&base, |pair| pair.0).sqrt(),
         ratio: median(&mut ratios),

@@ -2,15 +2,16 @@
 //! once.
 
 use hms_evolve::Rng;
-use hms_inputs::parameters::{parameters, with_values};
+use hms_inputs::effects::dependencies::idle;
+use hms_inputs::parameters::parameters;
 use hms_machine::Duration;
-use hms_machine::sort::SharedSort;
 use hms_stack::{Tunable, Value};
 use hms_study::outcomes::{Stopped, ranked};
 
-use super::{AblationStep, Analyst, Gains, SEEDS_MAX, scaled};
+use super::{Analyst, Gains, SEEDS_MAX, scaled};
 use crate::campaign::settings::PAIRS_MIN;
 use crate::genes::repair;
+use crate::genes::space::Changes;
 use crate::plan::change::Changed;
 
 /// By how much numbers change, as a share.
@@ -30,50 +31,51 @@ pub struct Robustness {
 }
 
 impl Analyst<'_> {
-    /// Changes the numbers that matter in the winner, those on its path first.
-    pub(crate) fn perturb(&self, path: &[AblationStep]) -> Result<Robustness, Stopped> {
+    /// Changes the numbers that the winner has changed, and then those of the whole stack that act.
+    pub(crate) fn perturb(&self, winner: &Changes) -> Result<Robustness, Stopped> {
         (self.show)("robustness against small changes");
-        let genes = &self.campaign.genes;
-        let winner = &self.verdict.contenders[0].configuration;
-        let active = genes.tunables().zip(genes.active(&genes.encode(winner)));
-        let active =
-            Vec::from_iter(active.filter(|(_, matters)| *matters).map(|(gene, _)| gene.name));
-        let mut numbers = parameters(winner);
-        numbers.retain(|(tunable, value)| {
-            active.contains(&tunable.name) && !matches!(value, Value::Switch(_) | Value::Choice(_))
+        let (plan, stack) = (self.trials.plan, &self.study.contenders[0].configuration);
+        let (genes, values) = (plan.genes(), parameters(stack));
+        let changed = winner.iter().map(|(at, value)| (*at, plan.space.genes[*at].values[*value]));
+        let others = genes.iter().enumerate().filter(|(at, gene)| {
+            let acts = gene.scope.is_none() && idle(&values, gene.setting.name).is_none();
+            acts && !winner.contains_key(at)
         });
-        numbers.shared_sort_by_key(|(tunable, _)| {
-            path.iter().all(|step| step.change.name != tunable.name)
-        });
-        let lost = |values: &[(&str, Value)], seeds: usize| -> Result<Gains, Stopped> {
-            let stacks = [winner.clone(), repair(with_values(winner, values), genes.base())];
+        let others = others.filter_map(|(at, gene)| Some((at, plan.space.value_of(gene, stack)?)));
+        let mut numbers = Vec::from_iter(changed.chain(others));
+        numbers.retain(|(_, value)| !matches!(value, Value::Switch(_) | Value::Choice(_)));
+
+        let drifted = |(at, value): (usize, Value), factor: f64| {
+            Some((at, drift(&plan.space.genes[at].setting.tunable(), value, factor)?))
+        };
+        let lost = |values: &[(usize, Value)], seeds: usize| -> Result<Gains, Stopped> {
+            let (mut space, mut changes) = (plan.space.clone(), winner.clone());
+            for &(at, value) in values {
+                changes.insert(at, space.genes[at].values.len());
+                space.genes[at].values.push(value);
+            }
+            let stacks = [stack.clone(), repair(space.apply(&changes), plan.inputs().stack())];
             let rows = self.measure(&stacks, seeds)?;
-            let gains = self.campaign.goals.gains(&rows[0], &rows[1]);
+            let gains = self.study.goals.gains(&rows[0], &rows[1]);
             Ok(gains.into_iter().map(|gain| Some(scaled(gain?, -1.0))).collect())
         };
+
         let affordable = (self.budget() / (2 * PAIRS_MIN)).min(numbers.len());
         let mut single = Vec::new();
-        for (tunable, value) in &numbers[..affordable] {
-            for other in [1.0 - DRIFT, 1.0 + DRIFT]
-                .into_iter()
-                .filter_map(|factor| drift(tunable, *value, factor))
-            {
-                let name = tunable.name.to_owned();
-                let changed = Changed { name, from: value.to_string(), to: other.to_string() };
-                single.push((
-                    changed,
-                    lost(&[(tunable.name, other)], self.budget() / (2 * affordable))?,
-                ));
+        for &(at, value) in &numbers[..affordable] {
+            for other in [1.0 - DRIFT, 1.0 + DRIFT].map(|factor| drifted((at, value), factor)) {
+                let Some(other) = other else { continue };
+                let name = plan.space.genes[at].name();
+                let changed = Changed { name, from: value.to_string(), to: other.1.to_string() };
+                single.push((changed, lost(&[other], self.budget() / (2 * affordable))?));
             }
         }
-        let mut rng =
-            Rng::new(self.campaign.settings.master_seed.derive("evolve/robustness", 0), 0);
+
+        let mut rng = Rng::new(plan.seed.derive("evolve/robustness", 0), 0);
         let mut joint = Vec::new();
         while joint.len() < JOINT && !numbers.is_empty() {
-            let drawn = numbers.iter().filter_map(|(tunable, value)| {
-                Some((tunable.name, drift(tunable, *value, rng.between(1.0 - DRIFT, 1.0 + DRIFT))?))
-            });
-            joint.push(worst(&lost(&Vec::from_iter(drawn), SEEDS_MAX)?));
+            let draw = |number: &_| drifted(*number, rng.between(1.0 - DRIFT, 1.0 + DRIFT));
+            joint.push(worst(&lost(&Vec::from_iter(numbers.iter().filter_map(draw)), SEEDS_MAX)?));
         }
         let single = ranked(single, |(_, lost)| worst(lost));
         Ok(Robustness { single, joint, left_out: numbers.len() - affordable })

@@ -21,12 +21,13 @@
 //! it visited and not the whole range.
 
 use hms_evolve::Rng;
+use hms_inputs::effects::dependencies::idle;
+use hms_inputs::parameters::parameters;
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
 use hms_machine::statistics::{correlation, mean, ranks};
 
 use super::Analyst;
-use crate::campaign::SearchCampaign;
 use crate::stages::evolve::course::Entry;
 
 /// The classes into which the values of a gene are split.
@@ -80,28 +81,30 @@ impl Analyst<'_> {
     /// From all candidates that have not failed. They have run different seeds, so only their
     /// differences to the baseline compare.
     pub(crate) fn sensitivity(&self, candidates: &[Entry]) -> Vec<Sensitivity> {
-        let SearchCampaign { genes, space, goals, settings, .. } = self.campaign;
+        let plan = self.trials.plan;
         let measured = || {
             candidates.iter().filter(|entry| {
                 !entry.own.objectives.is_empty() && !entry.baseline.objectives.is_empty()
             })
         };
         let values = |entry: &Entry| {
-            let genome = genes.encode(&space.apply(&entry.tried.changes));
-            genes
-                .active(&genome)
-                .into_iter()
-                .zip(genome)
-                .map(|(matters, value)| matters.then_some(value))
-                .collect()
+            let changes = &entry.tried.changes;
+            let stack = parameters(&plan.space.apply(changes));
+            let rank = |(at, gene): (usize, &crate::genes::space::Gene)| {
+                // The baseline's value lies between two of the gene's.
+                let of_baseline = gene.values_below_baseline() as f64 - 0.5;
+                let acts = gene.scope.is_some() || idle(&stack, gene.setting.name).is_none();
+                acts.then(|| changes.get(&at).map_or(of_baseline, |value| *value as f64))
+            };
+            plan.genes().iter().enumerate().map(rank).collect()
         };
         let genomes = Vec::from_iter(measured().map(values));
         let of_target = |at: usize| {
             let losses =
                 measured().map(|entry| entry.own.objectives[at] - entry.baseline.objectives[at]);
-            read(&genomes, &Vec::from_iter(losses), settings.master_seed)
+            read(&genomes, &Vec::from_iter(losses), plan.seed)
         };
-        (0..goals.targets.len()).map(of_target).collect()
+        (0..self.study.goals.targets.len()).map(of_target).collect()
     }
 }
 

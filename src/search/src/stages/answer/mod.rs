@@ -99,7 +99,7 @@ pub struct SearchResult {
     pub effort: Effort,
     /// The trials that this process ran; the others were in the folder.
     pub trials_run: u64,
-    /// What a campaign adds.
+    /// The comparison with further stacks, which a campaign and an analysis have.
     pub study: Option<Study>,
 }
 

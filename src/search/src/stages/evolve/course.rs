@@ -35,7 +35,7 @@ pub(crate) struct Entry {
     pub(crate) fate: (Fate, String),
     /// The last generation after which it was in the population.
     pub(crate) kept_until: Option<usize>,
-    /// By a campaign's goals, on its search seeds: itself, the baseline, and the leader it met.
+    /// By the goals, on its search seeds: itself, the baseline, and the leader it met.
     pub(crate) own: Evaluation,
     pub(crate) baseline: Evaluation,
     pub(crate) leader: Evaluation,
@@ -59,11 +59,34 @@ pub(crate) struct Step {
     pub(crate) preset: Option<(String, Vec<f64>)>,
     /// The leader under equal weights.
     pub(crate) leader: Changes,
+    /// The gain of the best member on all search seeds so far.
+    pub(crate) gain: f64,
     /// The population, and the leaders under all weights.
     pub(crate) members: Vec<Member>,
     /// The highest loss of a leader, as a share of the baseline's.
     pub(super) loss: f64,
     pub(crate) learned: Learned,
+}
+
+/// The best candidate after a generation.
+#[derive(Clone, Debug)]
+pub(crate) struct Leader {
+    /// The trials until then, with those of the baseline and of the other conditions.
+    pub(crate) trials: u64,
+    pub(crate) changes: Changes,
+    /// Its loss on the search seeds so far.
+    pub(crate) loss: f64,
+}
+
+impl Course {
+    pub(crate) fn leaders(&self) -> Vec<Leader> {
+        let leader = |step: &Step| Leader {
+            trials: step.trials,
+            changes: step.leader.clone(),
+            loss: 1.0 - step.gain,
+        };
+        self.steps.iter().map(leader).collect()
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -105,6 +128,7 @@ impl Search<'_> {
             baseline: trials.mean(BASELINE, batch).unwrap_or_default().all_losses(),
             preset: self.preset.clone(),
             leader: self.trade_offs[0].leader.clone(),
+            gain: self.population[0].gain,
             members: self.members(trials),
             loss: figures.iter().map(|of_leader| self.scoring.loss(of_leader)).fold(0.0, f64::max),
             learned: match &self.strategy {

@@ -1,4 +1,4 @@
-//! A campaign starts from what its best presets do differently.
+//! A search starts from what its best presets do differently.
 
 use std::collections::BTreeMap;
 
@@ -19,17 +19,18 @@ const CHANGES_MAX: usize = 6;
 impl Search<'_> {
     /// Ranks the presets by constraints and first objective. The best fill half of a generation.
     pub(super) fn start_from_presets(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
-        let Some(campaign) = self.plan.campaign() else { return Ok(()) };
-        let evaluator = campaign.evaluator_in(trials.phase, trials.table)?;
-        let mut field = Vec::from_iter(&campaign.presets);
+        let (plan, goals) = (self.plan, trials.criteria().goals());
+        let mut field = Vec::from_iter(plan.presets());
+        if field.is_empty() {
+            return Ok(());
+        }
         let mut known = 0;
-        for count in [campaign.settings.first_seeds() as usize, self.active] {
+        for count in [plan.settings.first_seeds() as usize, self.active] {
             let stacks = Vec::from_iter(field.iter().map(|preset| preset.stack.clone()));
-            let by_preset = evaluator.measure(&stacks, &self.seeds[..count])?;
-            trials.count_others(field.len() * (count - known) * campaign.scenarios.len());
+            let by_preset = trials.measure(&stacks, &self.seeds[..count])?;
+            trials.count_others(field.len() * (count - known) * plan.scenarios().len());
             known = count;
-            let evaluations =
-                by_preset.iter().map(|measurements| campaign.goals.evaluate(measurements));
+            let evaluations = by_preset.iter().map(|measurements| goals.evaluate(measurements));
             let mut ranked = Vec::from_iter(evaluations.zip(field));
             ranked.retain(|(evaluation, _)| evaluation.failure.is_none());
             ranked.shared_sort_by(|(first, _), (second, _)| {
@@ -43,9 +44,7 @@ impl Search<'_> {
         }
         let space = self.space;
         let starts = field.iter().flat_map(|preset| parts_of(space, &preset.stack));
-        self.queue(
-            starts.filter(|start| space.is_valid(start)).take(campaign.settings.population / 2),
-        );
+        self.queue(starts.filter(|start| space.is_valid(start)).take(plan.settings.population / 2));
         Ok(())
     }
 }

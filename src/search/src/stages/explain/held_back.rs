@@ -131,7 +131,7 @@ impl Run<'_> {
 
     fn way_to_lift(&self, limit: Constraint) -> String {
         let name = limit.objectives()[0].name();
-        if self.plan.campaign().is_some() {
+        if self.plan.method.has_stated_limits {
             format!("To lift the limit, add \"{name}\" to `unconstrained`.")
         } else if limit == Constraint::DuplicateWrites {
             "To lift the limit, use --allow-duplicate-writes.".to_owned()

@@ -9,19 +9,17 @@
 use std::path::Path;
 
 use hms_evolve::Rng;
-use hms_evolve::noise::seeds::SeedPlan;
 use hms_evolve::proof::bootstrap::{Bootstrap, Interval};
 use hms_machine::Seed;
 use hms_results::Build;
-use hms_study::outcomes::seeds::first_seeds;
-use hms_study::outcomes::{Stopped, Table};
+use hms_study::outcomes::Table;
 use hms_study::trials::Step;
 
-use super::control::{Progress, control_search};
-use crate::campaign::SearchCampaign;
-use crate::campaign::settings::StoppingRule;
-use crate::goals::evaluator::Evaluator;
+use super::{Harness, Progress, Searched};
+use crate::campaign::settings::{Settings, StoppingRule};
 use crate::plan::seeds::Seeds;
+use crate::plan::{SearchError, SearchPlan};
+use crate::rating::trials::Trials;
 use crate::storage::{EvolveError, open_log};
 
 /// A search that was run both ways from one master seed.
@@ -30,9 +28,9 @@ pub struct EarlyStoppingRound {
     /// The master seed.
     pub master_seed: Seed,
     /// With early stopping.
-    pub stopping: SearchOutcome,
+    pub stopping: Searched,
     /// With every candidate on every search seed.
-    pub complete: SearchOutcome,
+    pub complete: Searched,
     /// Loss of the baseline on the same held-out seeds; `None` if it fails.
     pub base: Option<f64>,
     /// Share of the loss of the complete search's choice that the choice with early stopping
@@ -44,22 +42,9 @@ impl EarlyStoppingRound {
     /// Whether the complete search's choice meets the constraints and the one with early stopping
     /// does not: it breaks one, or there is none.
     pub fn breaks(&self) -> bool {
-        let keeps = |side: &SearchOutcome| side.loss.is_some() && side.violation <= 0.0;
+        let keeps = |side: &Searched| side.loss().is_some() && side.evaluation.violation() <= 0.0;
         keeps(&self.complete) && !keeps(&self.stopping)
     }
-}
-
-/// The result of one of the two.
-#[derive(Clone, Debug)]
-pub struct SearchOutcome {
-    /// Trials of the search; those of the choice among its finalists are not among them.
-    pub trials: u64,
-    /// Generations of the search after its first population.
-    pub generations: u64,
-    /// Loss of the choice on held-out seeds; `None` where there is none.
-    pub loss: Option<f64>,
-    /// By how much it violates the constraints there; 0 or less if they hold.
-    pub violation: f64,
 }
 
 /// All rounds.
@@ -78,7 +63,8 @@ impl EarlyStoppingComparison {
         let sum = |trials: fn(&EarlyStoppingRound) -> u64| {
             self.rounds.iter().map(trials).sum::<u64>() as f64
         };
-        sum(|round| round.complete.trials) / sum(|round| round.stopping.trials).max(1.0)
+        sum(|round| round.complete.progress.trials)
+            / sum(|round| round.stopping.progress.trials).max(1.0)
     }
 
     /// For how many master seeds the choice with early stopping breaks a constraint that the other
@@ -109,44 +95,40 @@ pub struct EarlyStoppingOptions<'a> {
     pub show: &'a dyn Fn(Seed, bool, Progress),
 }
 
-/// Runs a campaign with one objective both ways, under its last conditions.
+/// Runs a plan with one objective both ways, under its last conditions.
 ///
 /// # Errors
-/// [`EvolveError`], if the log cannot be used or threads cannot be started;
-/// [`EvolveError::BaseFails`]; [`EvolveError::Interrupted`] if it was stopped.
+/// [`SearchError`]: the log cannot be used, the baseline fails, or it was stopped.
 ///
 /// # Panics
-/// If the campaign has several objectives, or the share is out of range.
+/// Unless the plan has one objective, and the share is in range.
 pub fn compare_early_stopping(
-    campaign: &SearchCampaign,
+    plan: &SearchPlan,
     options: EarlyStoppingOptions<'_>,
-) -> Result<EarlyStoppingComparison, EvolveError> {
-    assert_eq!(campaign.goals.targets.len(), 1, "one objective");
+) -> Result<EarlyStoppingComparison, SearchError> {
+    assert_eq!(plan.objectives().len(), 1, "one objective");
     let EarlyStoppingOptions { master_seeds, share, cells, jobs, build, watch, show } = options;
     assert!(share > 0.0 && share <= 1.0, "{share} is not a share");
     let (cache, _lock) = open_log(cells, build)?;
-    let table = Table::new(&cache, jobs, watch)?;
-    let evaluator = campaign.evaluator(&table)?;
+    let table = Table::new(&cache, jobs, watch).map_err(EvolveError::from)?;
+
     // All master seeds are checked before the first round, whose results would be lost otherwise.
+    let trials = Trials::in_phase(plan, &table, plan.last_phase())?;
     for &master_seed in master_seeds {
-        let seeds = first_seeds(
-            &SeedPlan::new(master_seed).search,
-            campaign.settings.most_seeds() as usize,
-        );
-        let measurements =
-            evaluator.measure(std::slice::from_ref(campaign.genes.base()), &seeds)?;
-        campaign.baseline_failure(&measurements[0], master_seed)?;
+        let seeded = rival(plan, Settings { master_seed, ..plan.settings.unlimited() })?;
+        let baseline = std::slice::from_ref(plan.inputs().stack());
+        seeded.check_baseline(&trials.measure(baseline, &seeded.seeds.search)?[0])?;
     }
-    let rounds = master_seeds.iter().map(|seed| round(campaign, &evaluator, *seed, share, show));
-    let measured: Result<Vec<_>, Stopped> = rounds.collect();
+    let rounds = master_seeds.iter().map(|seed| round(plan, &table, *seed, share, show));
+    let measured: Result<Vec<_>, SearchError> = rounds.collect();
     // An interrupted experiment relies on the log, so a failure to write it is reported.
     if let Some(error) = cache.take_error() {
-        return Err(error.into());
+        return Err(EvolveError::from(error).into());
     }
     let rounds = measured?;
     let losses: Vec<(f64, f64)> = rounds
         .iter()
-        .filter_map(|round| Some((round.complete.loss?, round.stopping.loss?)))
+        .filter_map(|round| Some((round.complete.loss()?, round.stopping.loss()?)))
         .collect();
     let statistic = |drawn: &[usize]| {
         let sum =
@@ -155,7 +137,7 @@ pub fn compare_early_stopping(
         let stopping = sum(|pair| pair.1);
         if complete == stopping { 0.0 } else { (complete - stopping) / complete.abs() }
     };
-    let mut rng = Rng::new(campaign.settings.master_seed.derive("evolve/races", 0), 0);
+    let mut rng = Rng::new(plan.seed.derive("evolve/races", 0), 0);
     let improvement = match rounds.as_slice() {
         // A single value has no spread, and would seem certain.
         [only] => only.improvement,
@@ -164,46 +146,38 @@ pub fn compare_early_stopping(
     Ok(EarlyStoppingComparison { rounds, improvement })
 }
 
+fn rival(plan: &SearchPlan, settings: Settings) -> Result<SearchPlan, SearchError> {
+    Ok(plan.rival(plan.last_phase(), settings, plan.space.clone(), plan.objectives())?)
+}
+
 fn round(
-    campaign: &SearchCampaign,
-    evaluator: &Evaluator<'_>,
+    plan: &SearchPlan,
+    table: &Table<'_>,
     master_seed: Seed,
     share: f64,
     show: &dyn Fn(Seed, bool, Progress),
-) -> Result<EarlyStoppingRound, Stopped> {
-    let goals = &campaign.goals;
-    let seeds = Seeds::held_out_of(master_seed, campaign.settings.held_out as usize);
-    let search = |campaign: &SearchCampaign, stops: bool| {
+) -> Result<EarlyStoppingRound, SearchError> {
+    let seeds = Seeds::held_out_of(master_seed, plan.settings.held_out as usize);
+    let harness = Harness::new(plan, table, &seeds)?;
+    let search = |settings: Settings, stops: bool| -> Result<Searched, SearchError> {
         let show = |progress| show(master_seed, stops, progress);
-        let (Progress { trials, generation }, winner) =
-            control_search(campaign, &[], evaluator.table, &show)?;
-        let measurements = evaluator.measure(winner.as_slice(), &seeds)?.pop().unwrap_or_default();
-        let evaluation = goals.evaluate(&measurements);
-        let loss = evaluation.objectives.first().copied();
-        Ok((
-            SearchOutcome {
-                trials,
-                generations: generation,
-                loss,
-                violation: evaluation.violation(),
-            },
-            measurements,
-        ))
+        Ok(harness.search(&rival(plan, settings)?, Vec::new(), &show)?)
     };
-    let mut stopping = campaign.without_limits(evaluator.scenarios);
-    stopping.settings.master_seed = master_seed;
-    let (first, most) = stopping.settings.seeds;
-    let mut complete = stopping.clone();
-    complete.settings.stopping_rule = StoppingRule::Never;
-    complete.settings.seeds.0 = most;
-    let (complete, of_complete) = search(&complete, false)?;
-    stopping.settings.trials = Some((share * complete.trials as f64) as u64);
+
+    let usual = Settings { master_seed, ..plan.settings.unlimited() };
+    let (first, most) = usual.seeds;
+    let never =
+        Settings { stopping_rule: StoppingRule::Never, seeds: (most, most), ..usual.clone() };
+    let complete = search(never, false)?;
+
     // The trials end it first, unless it finds no new candidates.
-    stopping.settings.generations =
-        stopping.settings.generations.saturating_mul(2 * most.div_ceil(first));
-    let (stopping, of_stopping) = search(&stopping, true)?;
-    let base = &evaluator.measure(std::slice::from_ref(campaign.genes.base()), &seeds)?[0];
-    let base = goals.evaluate(base).objectives.first().copied().filter(|loss| loss.is_finite());
-    let improvement = goals.gains(&of_complete, &of_stopping)[0];
+    let trials = Some((share * complete.progress.trials as f64) as u64);
+    let generations = usual.generations.saturating_mul(2 * most.div_ceil(first));
+    let stopping = search(Settings { trials, generations, ..usual }, true)?;
+
+    let base = harness.measure(Some(plan.inputs().stack().clone()))?.loss();
+    let base = base.filter(|loss| loss.is_finite());
+    let improvement =
+        plan.criteria.goals().gains(&complete.measurements, &stopping.measurements)[0];
     Ok(EarlyStoppingRound { master_seed, stopping, complete, base, improvement })
 }

@@ -8,8 +8,8 @@ use hms_study::statistics::{CONFIDENCE, Friedman, holm};
 use serde::Serialize;
 
 use super::Searched;
-use crate::benchmark::Judgement;
 use crate::campaign::compared::Compared;
+use crate::compare::Judgement;
 use crate::{Objective, SearchPlan};
 
 const LEVEL: f64 = 1.0 - CONFIDENCE;

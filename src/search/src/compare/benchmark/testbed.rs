@@ -4,26 +4,24 @@ use std::collections::BTreeSet;
 
 use hms_machine::Seed;
 use hms_study::outcomes::{Stopped, Table};
-use serde::Serialize;
 
 use super::Problem;
+use crate::compare::{Harness, Judgement, scoring_on};
 use crate::genes::space::{Changes, Gene};
 use crate::goals::objective::Objective;
 use crate::plan::conditions::Condition;
 use crate::plan::request::Request;
 use crate::plan::seeds::Sample;
 use crate::plan::{SearchError, SearchPlan};
-use crate::rating::scoring::Scoring;
+use crate::rating::rate_one;
 use crate::rating::trials::{BASELINE, Hazards, Trials};
-use crate::rating::{rate, rate_one};
 use crate::stages::guard::Guard;
 
 /// The seed from which the fresh seeds of all problems, methods and repetitions come.
 pub(super) const JUDGE: Seed = Seed(20_270_101);
-/// The fresh seeds of the scenario without and with episodes, and those of each other condition.
+/// The fresh seeds of the scenario without and with episodes.
 const FRESH_SEEDS: usize = 40;
 const FRESH_EPISODES: usize = 150;
-const FRESH_OTHERS: usize = 4;
 
 /// For each changed gene, by its position in [`Testbed::genes`], the position of its value.
 pub type Candidate = Changes;
@@ -37,22 +35,6 @@ pub struct Measurement {
     pub price: f64,
     /// By how much it breaks the limits, or fails in a hazard of the gate; 0 if it does neither.
     pub violation: f64,
-}
-
-/// A candidate on the fresh seeds.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub struct Judgement {
-    /// Its objective as a share of the baseline's, with a fallback response as a tenth of an error; at
-    /// least 1 unless it is feasible.
-    pub loss: f64,
-    /// Its objective.
-    pub value: f64,
-    /// The baseline's.
-    pub baseline: f64,
-    /// Whether it keeps all limits, in every condition in which the search ranks candidates.
-    pub feasible: bool,
-    /// The number of its changes.
-    pub changes: usize,
 }
 
 /// A problem with the seeds of one repetition.
@@ -170,49 +152,8 @@ impl Testbed {
         let has_episodes = plan.inputs().scenario().episodes.is_some();
         let seeds =
             plan.seeds.fresh(JUDGE, if has_episodes { FRESH_EPISODES } else { FRESH_SEEDS });
-        judge_with_gain(plan, table, candidate, &seeds)
+        Harness::new(plan, table, &seeds)?.judge(candidate)
     }
-}
-
-/// Runs a candidate on fresh seeds, on which the baseline must not fail.
-pub(crate) fn judge(
-    plan: &SearchPlan,
-    table: &Table<'_>,
-    candidate: &Candidate,
-    seeds: &[Seed],
-) -> Result<Judgement, Stopped> {
-    Ok(judge_with_gain(plan, table, candidate, seeds)?.0)
-}
-
-fn judge_with_gain(
-    plan: &SearchPlan,
-    table: &Table<'_>,
-    candidate: &Candidate,
-    seeds: &[Seed],
-) -> Result<(Judgement, f64), Stopped> {
-    let mut trials = Trials::new(plan, table);
-    trials.enter(0)?;
-    let scoring = scoring_on(&mut trials, seeds)?;
-    let sample = Sample::new(seeds, &seeds[..seeds.len().min(FRESH_OTHERS)]);
-    let rated = rate(&mut trials, &scoring, std::slice::from_ref(candidate), sample)?.remove(0);
-    let own = trials.mean(candidate, (Condition::Scenario, seeds));
-    let loss = 1.0 - rated.gain;
-    let judgement = Judgement {
-        loss: if rated.is_feasible() { loss } else { loss.max(1.0) },
-        value: own.map_or(f64::INFINITY, |figures| figures.loss(0)),
-        baseline: scoring.unit.loss(0),
-        feasible: rated.is_feasible(),
-        changes: candidate.len(),
-    };
-    Ok((judgement, rated.gain))
-}
-
-/// The scoring whose unit is the baseline's loss on these seeds.
-fn scoring_on(trials: &mut Trials<'_>, seeds: &[Seed]) -> Result<Scoring, Stopped> {
-    let batch = (Condition::Scenario, seeds);
-    trials.run(&[], &[batch])?;
-    let unit = trials.mean(BASELINE, batch).expect("no baseline of a problem fails");
-    Ok(Scoring::new(trials.criteria().clone(), unit))
 }
 
 #[cfg(test)]

@@ -11,12 +11,11 @@ mod problems;
 mod testbed;
 
 pub use answer::Answer;
-pub(crate) use methods::{Leader, search};
 pub use methods::{Method, Options, Row, measure};
 pub use problems::{PROBLEMS, Problem};
-pub(crate) use testbed::judge;
-pub use testbed::{Candidate, Judgement, Measurement, Testbed};
+pub use testbed::{Candidate, Measurement, Testbed};
 
+pub use super::Judgement;
 pub use crate::genes::rules::Rule;
 pub use crate::plan::method::Part;
 

@@ -1,6 +1,5 @@
 //! Runs one of our algorithms, or a rule by hand, on the problems.
 
-use std::cell::RefCell;
 use std::path::Path;
 
 use hms_machine::Seed;
@@ -12,12 +11,10 @@ use hms_study::trials::Step;
 use serde::Serialize;
 
 use super::{Answer, Candidate, FIRST_SEED, Part, Problem, Rule, Testbed};
+use crate::plan::SearchError;
 use crate::plan::conditions::Condition;
-use crate::plan::method::Stage;
 use crate::plan::request::Request;
-use crate::plan::{SearchError, SearchPlan};
 use crate::rating::trials::{BASELINE, Trials};
-use crate::stages::{Run, Surroundings};
 use crate::storage::{EvolveError, open_log};
 
 /// What proposes the candidates.
@@ -135,30 +132,4 @@ fn apply(rule: Rule, testbed: &Testbed, table: &Table<'_>) -> Result<Candidate, 
     let mut trials = Trials::new(plan, table);
     trials.run(&[], &[(Condition::NoFaults, &plan.seeds.search[..1])])?;
     Ok(rule.changes(&plan.space, trials.readings(BASELINE, Condition::NoFaults).pop()))
-}
-
-/// The best candidate after a generation.
-pub(crate) struct Leader {
-    /// The trials until then, with those of the baseline and of the other conditions.
-    pub(crate) trials: u64,
-    pub(crate) changes: Candidate,
-    /// Its loss on the search seeds so far.
-    pub(crate) loss: f64,
-}
-
-/// Runs the generations of a search, without its choice, checks and verdict.
-pub(crate) fn search(plan: &SearchPlan, table: &Table<'_>) -> Result<Vec<Leader>, SearchError> {
-    let leaders = RefCell::new(Vec::new());
-    let record = |run: &Run<'_>| {
-        let best = &run.search.population[0];
-        leaders.borrow_mut().push(Leader {
-            trials: run.trials.count(),
-            changes: best.changes.clone(),
-            loss: 1.0 - best.gain,
-        });
-        Ok(())
-    };
-    let mut run = Run::begin(Trials::new(plan, table), 0, Surroundings::quiet(&record))?;
-    run.perform(&[Stage::Evolve])?;
-    Ok(leaders.take())
 }

@@ -167,7 +167,7 @@ mod tests {
     use hms_study::cache::Cache;
 
     use super::*;
-    use crate::benchmark::{FIRST_SEED, PROBLEMS, Problem};
+    use crate::compare::benchmark::{FIRST_SEED, PROBLEMS, Problem};
     use crate::genes::space::Gene;
     use crate::plan::request::Request;
 

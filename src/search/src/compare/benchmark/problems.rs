@@ -17,7 +17,7 @@ pub struct Problem {
 
 macro_rules! file_of {
     ($($part:literal),+) => {
-        include_str!(concat!("../../../../experiments/testbeds/benchmark/problems/", $($part),+))
+        include_str!(concat!("../../../../../experiments/testbeds/benchmark/problems/", $($part),+))
     };
 }
 

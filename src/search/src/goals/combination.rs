@@ -1,10 +1,7 @@
-//! Configurations in the scenarios of a campaign, with their objectives combined over these.
+//! How the objectives of several scenarios become those of one measurement.
 
 use hms_evolve::noise::objective::Aggregate;
 use hms_inputs::Inputs;
-use hms_machine::Seed;
-use hms_stack::Configuration;
-use hms_study::outcomes::{Reading, Size, Stopped, Table};
 use hms_study::pooling::{in_unit, loss};
 use hms_study::trials::Measured;
 use hms_trial::{Figure, Unit};
@@ -30,88 +27,6 @@ pub enum Combination {
     Worst,
     /// The mean of the worst share (above 0, up to 1).
     Tail(f64),
-}
-
-/// By scenario and objective, the unit in which losses count; empty if they count as they are.
-pub(crate) type Units = Vec<Vec<Option<f64>>>;
-
-/// Reads the rows of configurations for some scenarios.
-pub(crate) struct Evaluator<'a> {
-    pub(crate) table: &'a Table<'a>,
-    pub(crate) goals: &'a Goals,
-    pub(crate) scenarios: &'a [NamedScenario],
-    pub(crate) combination: Combination,
-    pub(crate) baseline: &'a Configuration,
-    pub(crate) units: Units,
-}
-
-impl Evaluator<'_> {
-    /// The losses of the goals count, on each scenario, as multiples of the least average loss of
-    /// these configurations over these seeds.
-    pub(crate) fn relative_to(
-        mut self,
-        configurations: &[Configuration],
-        seeds: &[Seed],
-    ) -> Result<Self, Stopped> {
-        let goals = self.goals;
-        for index in 0..self.scenarios.len() {
-            let rows = self.measure_in(index, configurations, seeds)?;
-            let mut units = vec![None; goals.figures().len()];
-            for (figure, _) in goals.targets.iter().flat_map(|target| &target.parts) {
-                let mean = |measurements: &Vec<Measured>| {
-                    let seeds = measurements.iter().flatten();
-                    let losses = seeds.filter_map(|values| goals.part(values, figure));
-                    Target::single(figure.clone()).over(losses)
-                };
-                let least = rows.iter().filter_map(mean).reduce(f64::min).unwrap_or(0.0);
-                units[goals.place(figure)] = Some(least.max(noticeable(figure.unit)));
-            }
-            self.units.push(units);
-        }
-        Ok(self)
-    }
-
-    /// Every configuration under every seed; the outer list is that of the configurations. A measurement
-    /// has the [figures](Goals::figures) of the goals, and then those of the baseline on the same
-    /// seed, which are empty if that fails.
-    pub(crate) fn measure(
-        &self,
-        configurations: &[Configuration],
-        seeds: &[Seed],
-    ) -> Result<Vec<Vec<Measured>>, Stopped> {
-        let all = [configurations, std::slice::from_ref(self.baseline)].concat();
-        let mut by_scenario = Vec::new();
-        for index in 0..self.scenarios.len() {
-            by_scenario.push(self.measure_in(index, &all, seeds)?);
-        }
-        let combined = |row: usize, seed: usize| {
-            let found = by_scenario.iter().map(|rows| rows[row][seed].clone());
-            combine(self.goals, found.collect(), self.combination, &self.units)
-        };
-        let measurement = |row: usize, seed: usize| {
-            let own = combined(row, seed)?;
-            let baseline = combined(configurations.len(), seed);
-            let baseline = baseline.unwrap_or_else(|_| vec![None; own.len()]);
-            Ok([own, baseline].concat())
-        };
-        let row = |row: usize| (0..seeds.len()).map(|seed| measurement(row, seed)).collect();
-        Ok((0..configurations.len()).map(row).collect())
-    }
-
-    /// Their own objectives in one scenario, by its position.
-    pub(crate) fn measure_in(
-        &self,
-        scenario: usize,
-        configurations: &[Configuration],
-        seeds: &[Seed],
-    ) -> Result<Vec<Vec<Measured>>, Stopped> {
-        let inputs = &self.scenarios[scenario].inputs;
-        let rows =
-            Vec::from_iter(configurations.iter().map(|stack| inputs.with_stack(stack.clone())));
-        let measured = |reading: Result<Reading, String>| Ok(self.goals.measurement(&reading?));
-        let of_row = |row: Vec<_>| row.into_iter().map(measured).collect();
-        Ok(self.table.rows(&rows, seeds, Size::Whole)?.into_iter().map(of_row).collect())
-    }
 }
 
 /// Lower limit for the unit in which losses count as multiples. With a smaller unit, negligible

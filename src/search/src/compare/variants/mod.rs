@@ -1,0 +1,114 @@
+//! Which algorithm is best on a campaign?
+//!
+//! As in the [benchmark](crate::compare::benchmark), each gets the same genes, limits and trials, and in one
+//! repetition the same search seeds. Every candidate that has led a search is then judged on fresh
+//! seeds, which all searches have in common.
+
+mod charts;
+mod files;
+mod ranking;
+
+use std::path::Path;
+
+use hms_study::outcomes::Table;
+
+pub use self::charts::charts;
+pub use self::ranking::{Ranked, Ranking};
+use super::{Harness, Judgement};
+use crate::campaign::compared::Compared;
+use crate::plan::conditions::Condition;
+use crate::plan::method::Stage;
+use crate::plan::{SearchError, SearchPlan};
+use crate::rating::objective::baseline_figures;
+use crate::rating::trials::{BASELINE, Trials};
+use crate::stages::evolve::course::Leader;
+use crate::stages::{Run, Surroundings};
+pub use crate::storage::tables::LEADERS;
+
+/// One search of one algorithm.
+struct Searched {
+    algorithm: String,
+    /// From 1.
+    repetition: u32,
+    /// Those of its generations that have ended within the budget.
+    trials_used: u64,
+    /// Each new leader within the budget. The first is the baseline, and the last the winner.
+    leaders: Vec<(Leader, Judgement)>,
+}
+
+impl Searched {
+    /// The leader after so many trials.
+    fn after(&self, trials: u64) -> &(Leader, Judgement) {
+        let last = self.leaders.iter().rfind(|(leader, _)| leader.trials <= trials);
+        last.expect("the baseline leads from the start")
+    }
+}
+
+/// Whether a folder holds a finished comparison.
+pub fn is_in(folder: &Path) -> bool {
+    folder.join(LEADERS).is_file()
+}
+
+/// Runs all searches of a comparison, and writes its files. `count` is called after each search.
+pub(crate) fn compare(
+    plan: &SearchPlan,
+    compared: &Compared,
+    table: &Table<'_>,
+    folder: &Path,
+    count: &dyn Fn(),
+) -> Result<Ranking, SearchError> {
+    let seeds = plan.seeds.fresh(plan.seed, plan.settings.held_out as usize);
+    let mut harness = Harness::new(plan, table, &seeds)?;
+    harness.trials.run(&[], &[(Condition::Scenario, &seeds[..])])?;
+    baseline_figures(&harness.trials, &seeds)?;
+
+    let mut searches = Vec::new();
+    for algorithm in &compared.algorithms {
+        for repetition in 1..=compared.repetitions {
+            let mut settings = plan.settings.clone();
+            (settings.algorithm, settings.generations) = (*algorithm, u64::MAX);
+            settings.master_seed = plan.seed.derive("repetition", u64::from(repetition));
+            let rival = plan.rival(0, settings, plan.space.clone(), plan.objectives())?;
+            let mut run =
+                Run::begin(Trials::new(&rival, table), 0, Surroundings::quiet(&|_| Ok(())))?;
+            run.perform(&[Stage::Evolve])?;
+
+            let (trials_used, leaders) =
+                judge(&mut harness, run.course.leaders(), compared.trials)?;
+            searches.push(Searched {
+                algorithm: algorithm.key(),
+                repetition,
+                trials_used,
+                leaders,
+            });
+            count();
+        }
+    }
+
+    let ranking = Ranking::new(plan, compared, &searches, folder);
+    files::write(plan, &searches, &ranking)?;
+    Ok(ranking)
+}
+
+/// The trials of the generations that have ended within the budget, and each new leader among them.
+fn judge(
+    harness: &mut Harness<'_>,
+    mut found: Vec<Leader>,
+    budget: u64,
+) -> Result<(u64, Vec<(Leader, Judgement)>), SearchError> {
+    found.insert(0, Leader { trials: 0, changes: BASELINE.clone(), loss: 1.0 });
+    found.retain(|leader| leader.trials <= budget);
+    let trials_used = found.last().map_or(0, |leader| leader.trials);
+    found.dedup_by(|later, earlier| later.changes == earlier.changes);
+
+    let mut leaders = Vec::new();
+    for leader in found {
+        let (mut judgement, _) = harness.judge(&leader.changes)?;
+        // One whose trials fail would not be used, which leaves the baseline.
+        if !judgement.loss.is_finite() {
+            judgement = Judgement { loss: 1.0, value: judgement.baseline, ..judgement };
+        }
+        leaders.push((leader, judgement));
+    }
+    Ok((trials_used, leaders))
+}
