@@ -19,6 +19,8 @@ use crate::summary::with_unit;
 
 /// Digits of an id that are shown; enough to identify a run.
 const ID_SHOWN: usize = 12;
+/// The points of a sample that are shown.
+const BEST_POINTS: usize = 3;
 /// Failed runs that are listed; the others are only counted.
 pub(crate) const FAILURES_SHOWN: usize = 12;
 
@@ -64,6 +66,23 @@ pub(crate) fn table(campaign: &Campaign, overview: &Overview, wall: std::time::D
     let _ = writeln!(text, "{title}  {}  {:.1} s{hash}", size(campaign), wall.as_secs_f64());
     if !campaign.description.is_empty() {
         let _ = writeln!(text, "{}", paint(Style::Dim, &campaign.description));
+    }
+    if let Some(design) = campaign.design() {
+        // Points may be equal, since their values are rounded.
+        let mut ranking = Vec::new();
+        for &place in &summary.ranking {
+            let settings = |at: usize| &campaign.configurations[at].settings;
+            if ranking.len() < BEST_POINTS
+                && ranking.iter().all(|at| settings(*at) != settings(place))
+            {
+                ranking.push(place);
+            }
+        }
+        let best = Summary { ranking, ..summary.clone() };
+        let _ = writeln!(text, "\n{}", crate::sample::importance(campaign, &design, summary));
+        let _ = writeln!(text, "The best points:\n{}", side_by_side(campaign, &best));
+        failed(&mut text, campaign, overview);
+        return text;
     }
     let _ = writeln!(text, "\n{}\n", side_by_side(campaign, summary));
     let _ = writeln!(text, "{}", paint(Style::Dim, &legend(campaign, summary)));
@@ -192,7 +211,8 @@ fn side_by_side(campaign: &Campaign, summary: &Summary) -> String {
     let columns = Columns::new(campaign);
     let first = &campaign.objectives[0];
     let partial = summary.configurations.iter().any(|found| found.failed + found.missing > 0);
-    let compares = summary.configurations.iter().any(|found| found.baseline.is_some());
+    let compares = campaign.design().is_none()
+        && summary.configurations.iter().any(|found| found.baseline.is_some());
     let mut table = Table::new();
     let mut head = vec![String::new(), "#".to_owned()];
     head.extend(columns.heads());

@@ -19,6 +19,7 @@ mod model_check;
 mod output;
 mod plans;
 mod progress;
+mod sample;
 mod style;
 mod summary;
 mod time_limit;

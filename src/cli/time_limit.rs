@@ -9,7 +9,7 @@ use crate::{interrupt, output};
 const MINUTES_MAX: f64 = 525_600.0;
 
 /// How long a command may take.
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 pub(crate) struct TimeArguments {
     /// Stops after this many minutes and reports the results so far.
     #[arg(long, value_name = "N", value_parser = minutes)]

@@ -45,6 +45,7 @@ mod replay;
 mod repositories;
 mod review;
 mod run;
+mod samples;
 mod scorecard;
 mod scripts;
 mod search_charts;

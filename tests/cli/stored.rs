@@ -501,6 +501,25 @@ fn an_interrupted_search_of_a_release_has_its_tables_and_continues_from_its_best
 }
 
 #[test]
+fn an_unfinished_campaign_of_every_release_continues() {
+    let scenario = "version = 1\nrun = { duration = '12s', warmup = '3s' }\ncluster = { nodes = 3 }\n\
+                    service = [{ name = 'api' }]\nload = [{ service = 'api', arrivals = '20/s' }]\n\
+                    fault = [{ kind = 'crash', at = '5s' }]";
+    for bench in releases("search") {
+        for result in ["answer.json", "verdict.json", "recommendation.json", "front.parquet"] {
+            fs::remove_file(bench.path("search").join(result)).ok();
+        }
+        bench.write("tiny.toml", scenario);
+        fs::copy(bench.path("search/campaign.toml"), bench.path("tiny-search.toml")).unwrap();
+        let before = fs::read(bench.path("search/history.parquet")).unwrap();
+
+        json_of(&bench, "evolve tiny-search.toml --out search --resume");
+        assert!(Summary::read(&bench.path("search")).unwrap().is_some());
+        assert!(fs::read(bench.path("search/history.parquet.old")).unwrap() == before);
+    }
+}
+
+#[test]
 fn a_stored_run_keeps_its_pushes_and_alerts() {
     let bench = extracted("results-8ab3d5af");
     let rows = |table| -> Vec<serde_json::Value> {

@@ -5,6 +5,7 @@ use std::fs;
 
 use hms_lab::campaign_charts::{NamedChart, search_charts, sweep_charts};
 use hms_results::Columns;
+use hms_search::About;
 
 use super::{Bench, Ended};
 
@@ -163,6 +164,72 @@ fn three_algorithms_are_compared_over_five_search_seeds_by_one_command() {
     );
 }
 
+#[test]
+fn each_repetition_of_a_variant_is_a_search_that_can_be_opened_and_continued() {
+    let variants = "[{ name = 'a | small one', population = 4 }, { crossover = 'blend', islands.count = 2 }, 'random']";
+    let bench = with_campaign(&format!(
+        "{SEARCH}algorithm = 'nsga2'\nmutation = 'reset'\ntrials = 50\nrepetitions = 2\nalgorithms = {variants}"
+    ));
+    let ended = line(&bench, "evolve study.toml --out out --json");
+    assert!(ended.stderr.contains("these 6 searches take about"), "{}", ended.stderr);
+    let ranking = ended.json();
+    assert!(
+        fs::read_to_string(bench.path("out/report.md")).unwrap().contains(r"| a \| small one |")
+    );
+
+    let about = |name: &str| About::read(&bench.path("out/searches").join(name)).unwrap();
+    let [small, second, blend, random] =
+        ["a-small-one-1", "a-small-one-2", "crossover-blend-2-islands-1", "random-1"].map(about);
+    assert_eq!(small.method.label(), "nsga2, population 4, mutation reset");
+    assert_eq!(
+        blend.method.label(),
+        "nsga2, population 8, crossover blend, mutation reset, 2 islands"
+    );
+    assert_eq!(random.method.label(), "random, population 8");
+    assert!(small.seed == random.seed && small.seed != second.seed && small.date.is_some());
+
+    // It needs neither the campaign nor the other searches.
+    let first = ranking["algorithms"][0]["searches"][0].as_str().unwrap();
+    fs::rename(bench.path(first), bench.path("alone")).unwrap();
+    let answer = fs::read(bench.path("alone/answer.json")).unwrap();
+    for file in ["small.toml", "study.toml", "alone/answer.json"] {
+        fs::remove_file(bench.path(file)).unwrap();
+    }
+    assert_eq!(line(&bench, "evolve alone --json").json()["trials_run"], 0);
+    assert_eq!(fs::read(bench.path("alone/answer.json")).unwrap(), answer);
+    line(&bench, "plot alone").ok();
+    line(&bench, "evolve alone --seed 2").fails(2, &["a folder continues its own"]);
+    assert_eq!(line(&bench, "evolve out --json").json(), ranking);
+}
+
+#[test]
+fn a_scenario_has_a_pilot_and_an_analysis_that_leaves_its_answer_as_it_is() {
+    let bench = with_campaign("");
+    let search = "evolve small.toml --genes health.pause,placement.patience,health.detector --trials 100 --json";
+    let pilot = line(&bench, &format!("{search} --pilot")).json();
+    assert!(
+        pilot["advice"][0]["objective"] == "client_loss"
+            && pilot["advice"][0]["loss"].as_f64() > Some(0.0)
+    );
+
+    let plain = line(&bench, &format!("{search} --out plain")).json();
+    let analyzed = line(&bench, &format!("{search} --out analyzed --analyze")).json();
+    assert!(
+        plain["verdict"] == "confirmed" && plain["changes"] == analyzed["changes"],
+        "{plain:#}"
+    );
+    let [first, second] =
+        ["plain", "analyzed"].map(|out| fs::read(bench.path(out).join("answer.json")).unwrap());
+    assert_eq!(first, second);
+
+    let random = &analyzed["baselines"][1];
+    assert!(random["name"] == "random search" && random["trials"].as_u64() >= Some(50), "{random}");
+    let report = fs::read_to_string(bench.path("analyzed/report.md")).unwrap();
+    for heading in ["## Ablation", "## Robustness", "## Sensitivity", "## Is evolution"] {
+        assert!(report.contains(heading), "{report}");
+    }
+}
+
 /// The time to suspect is a sphere function of seven parameters, which all start 0.7 from their best
 /// values. With only six of them changed, a seventh of the baseline's loss remains.
 #[test]
@@ -199,9 +266,9 @@ fn named_algorithms_search_all_parameters_and_beat_uniform_sampling_on_a_sphere(
 }
 
 #[test]
-fn a_comparison_of_algorithms_without_a_common_budget_is_refused() {
+fn a_comparison_of_algorithms_that_would_be_unfair_is_refused() {
     for (keys, message) in [
-        ("algorithms = ['guided', 'random']", "set search.trials to at least 36"),
+        ("algorithms = ['guided', 'random']\ntrials = 35", "set search.trials to at least 36"),
         ("algorithms = ['guided', 'random']\ntrials = 99\npatience = 2", "is for a single search"),
         ("algorithms = ['guided', 'guided']\ntrials = 99", "appears twice"),
         ("repetitions = 3", "only `algorithms` are repeated"),

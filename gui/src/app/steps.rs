@@ -145,6 +145,7 @@ impl App {
             (Some(study), _) => Task::Campaign(study.clone(), Start::Auto),
             (None, Some(inputs)) => Task::Model(
                 Launch {
+                    campaign: None,
                     // The check of a seed that was just typed may still be under way.
                     inputs: inputs.with_seed(hms_machine::Seed(view.drafts.seed)),
                     baseline: view.drafts.configuration(),

@@ -224,7 +224,9 @@ impl Job<'_> {
             tell(self.desk, News::Progress([done, searches], left));
         };
         count();
-        scenario::compare_algorithms(&plan, &options, &count, &|| self.desk.control.stops())?;
+        scenario::compare_algorithms(&plan, &options, &|_| {}, &count, &|| {
+            self.desk.control.stops()
+        })?;
         read(self.desk, &folder);
         Ok(())
     }

@@ -174,5 +174,14 @@ pub(crate) fn rule(
     start: Start,
     duration: Option<Distribution>,
 ) -> Fault {
-    Fault { name: name.to_owned(), kind, target, start, until: None, duration, group: None }
+    Fault {
+        name: name.to_owned(),
+        kind,
+        target,
+        start,
+        since: None,
+        until: None,
+        duration,
+        group: None,
+    }
 }

@@ -116,7 +116,7 @@ impl<'a> Rule<'a> {
     fn renewals(&self, gap: &Distribution, target: &Target, entity: u64) -> Vec<Draft> {
         let run_end = Instant::ZERO.saturating_add(self.stage.scenario.run.duration);
         let mut drafts = Vec::new();
-        let mut up_since = Instant::ZERO;
+        let mut up_since = self.rule.since.unwrap_or(Instant::ZERO);
         for ordinal in 0.. {
             assert!(
                 ordinal < OCCURRENCES_MAX,

@@ -45,7 +45,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let folder = folders::find(&arguments.folder)?;
     if FolderKind::of(&folder) == FolderKind::Sweep {
         return Err(Failure::Invalid(format!(
-            "{} holds a sweep. To replay one of its runs, store that with `hms sweep CAMPAIGN \
+            "{0} holds a sweep. To replay one of its runs, use `hms sweep {0} \
              --only RUN_ID --keep DIR`; runs.parquet has the ids",
             folder.display()
         )));

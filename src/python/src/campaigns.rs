@@ -117,7 +117,7 @@ fn evolve_campaign(named: &Path, options: &Options, stop: Stop<'_>) -> Result<()
     plan.path = named.to_owned();
     let search = SearchPlan::of_campaign(&plan, true)?;
     if plan.compared.is_some() {
-        scenario::compare_algorithms(&search, options, &|| {}, stop)?;
+        scenario::compare_algorithms(&search, options, &|_| {}, &|| {}, stop)?;
     } else {
         scenario::run(&search, options, &|_| {}, stop)?;
     }

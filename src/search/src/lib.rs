@@ -61,6 +61,7 @@ mod fixture;
 mod tests;
 
 pub use campaign::settings::{Baselines, Settings};
+pub use campaign::variant::Variant;
 pub use campaign::{CampaignError, CampaignPhase, SearchCampaign, load, reference, schema};
 pub use genes::space::Gene;
 pub use genes::{Genes, Range};
@@ -83,6 +84,7 @@ pub use plan::pace::{Estimate, rough_time};
 pub use plan::request::{Request, algorithms};
 pub use rating::fate::{BrokenLimit, Failures};
 pub use rating::recovery::{FaultOrigin, Faults, Recovery};
+pub use result::about::{About, DATE_FILE};
 pub use result::files::{CANDIDATE, RESULT_FILE, WORST_FAULTS};
 pub use result::launch::Launch;
 pub use result::recommendation::{Recommendation, Verdict};

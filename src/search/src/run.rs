@@ -4,19 +4,21 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use hms_inputs::Inputs;
+use hms_machine::format::{counted, grouped};
 use hms_results::Build;
 use hms_study::cache::{Cache, ProgramId};
 use hms_study::outcomes::{Allowance, Size, Table, Workers};
 use hms_study::trials::Step;
 
+use crate::campaign::compared::Compared;
 use crate::compare::references;
 use crate::compare::variants::{self, Ranking};
-use crate::plan::pace::{self, Pace};
+use crate::plan::pace::{self, Estimate, Pace};
 use crate::plan::seeds::Sample;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::objective::refuse_if_nothing_fails;
 use crate::rating::trials::{BASELINE, Trials};
-use crate::result::{files, inheritance, tables};
+use crate::result::{about, files, inheritance, tables};
 use crate::stages::answer::SearchResult;
 use crate::stages::evolve::with_parts;
 use crate::stages::{Phase, Run, SearchProgress, Surroundings};
@@ -69,9 +71,9 @@ pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResu
         check_workers(&table).and(refusal)?;
     }
 
-    inheritance::take_over(options.out, plan, options.opening).map_err(EvolveError::from)?;
-    let folder = Folder::take(&plan.identity(), plan.text(), options.out, options.opening)?;
-    files::begin(&folder.path, plan).map_err(EvolveError::from)?;
+    let folder = take(plan, options)?;
+    about::write(&folder.path, plan, options.opening == Opening::Resume)
+        .map_err(EvolveError::from)?;
     let inherited = inheritance::inherited(&folder.path, plan, options.opening)?;
 
     let mut report = None;
@@ -126,18 +128,63 @@ pub fn compare_variants(
     count: &dyn Fn(),
 ) -> Result<Ranking, SearchError> {
     let compared = plan.compared().expect("the plan lists algorithms");
-    let folder = Folder::take(&plan.identity(), plan.text(), options.out, options.opening)?;
-    files::begin(&folder.path, plan).map_err(EvolveError::from)?;
+    announce_comparison(plan, compared, options)?;
+    let folder = take(plan, options)?;
 
+    let search = |plan: &SearchPlan, out: &Path| {
+        let goes_on = options.opening == Opening::Resume && plan.is_in(out);
+        let opening = if goes_on { Opening::Resume } else { Opening::Fresh };
+        let result = tune(plan, &SearchOptions { out, opening, show: &|_| {}, ..*options })?;
+        count();
+        Ok(result.leaders)
+    };
     let (ranking, _) = with_trials(&folder.path, options, |table| {
-        variants::compare(plan, compared, table, &folder.path, count)
+        variants::compare(plan, compared, table, &folder.path, search)
     })?;
     ranking.map_err(|error| match error {
-        SearchError::Folder(EvolveError::Interrupted) => {
+        SearchError::Folder(EvolveError::Interrupted | EvolveError::Stopped { .. }) => {
             EvolveError::Stopped { folder: folder.path, best: None, report: None }.into()
         }
         error => error,
     })
+}
+
+/// Locks the folder of a plan, and writes what it has from the start.
+fn take(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<Folder, EvolveError> {
+    inheritance::take_over(options.out, plan, options.opening)?;
+    let folder = Folder::take(&plan.identity(), plan.text(), options.out, options.opening)?;
+    files::begin(&folder.path, plan)?;
+    Ok(folder)
+}
+
+/// Says what a comparison will cost.
+fn announce_comparison(
+    plan: &SearchPlan,
+    compared: &Compared,
+    options: &SearchOptions<'_>,
+) -> Result<(), SearchError> {
+    let (search, workers) = (plan.repetition(&compared.variants[0], 1)?, workers_of(options));
+    let expected = compared.searches() * search.expected_trials();
+    let time = Pace::measure(&search, workers).time_after(&search, None);
+    let time_left = time.saturating_mul(u32::try_from(compared.searches()).unwrap_or(u32::MAX));
+
+    let text = format!(
+        "With their verdicts, these {} searches take about {} trials, and {} on {}.",
+        compared.searches(),
+        grouped(expected.next_multiple_of(100)),
+        pace::rough_time(time_left),
+        counted(workers, "core")
+    );
+    let phase = Phase::Planned(Estimate { text, is_long: true });
+    (options.show)(SearchProgress { phase, done: 0, expected, time_left, nothing_fails: false });
+    Ok(())
+}
+
+/// The trials that run at a time.
+fn workers_of(options: &SearchOptions<'_>) -> usize {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let threads = if options.jobs == 0 { cores } else { options.jobs.min(cores) };
+    options.workers.map_or(threads, Workers::slots)
 }
 
 /// Does some work with the log of trials in a folder. Also returns how many ran, and how many were known.
@@ -170,9 +217,7 @@ fn announce(
         return Ok(Pace::default());
     }
 
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let threads = if options.jobs == 0 { cores } else { options.jobs.min(cores) };
-    let workers = options.workers.map_or(threads, Workers::slots);
+    let workers = workers_of(options);
     let pace = Pace::measure(plan, workers);
 
     // A search that is continued may have most of its trials already.

@@ -22,6 +22,7 @@ pub mod query;
 pub mod remedies;
 pub mod runner;
 pub mod scorecard;
+pub mod sensitivity;
 pub mod slos;
 pub mod sources;
 pub mod statistics;

@@ -117,6 +117,7 @@ impl Optimization {
             baseline: result.findings.baseline.clone(),
             request: result.findings.request.clone(),
             start: Vec::new(),
+            campaign: None,
         });
         let launch = Launch::read(path)?.or(of_earlier_release);
         let family = |charts: &Charts| {

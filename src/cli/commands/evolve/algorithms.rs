@@ -1,8 +1,8 @@
 //! `hms evolve CAMPAIGN` for a campaign that compares algorithms.
 
 use hms_inputs::shell::quoted;
-use hms_lab::evolve::scenario::compare_algorithms;
-use hms_search::{REPORT, SearchPlan};
+use hms_lab::evolve::scenario::{Event, compare_algorithms};
+use hms_search::{Phase, REPORT, SearchPlan, SearchProgress};
 
 use super::scenario::{prepare, table};
 use super::{Arguments, reject_flags};
@@ -32,7 +32,13 @@ pub(super) fn run(
     let (options, _) = prepare(arguments, TimeLimit::new(&arguments.time))?;
     output::hint(introduction);
     let bar = CountBar::new("searches", searches, arguments.quiet);
-    let ranking = compare_algorithms(plan, &options, &|| bar.count(), &interrupt::is_requested)?;
+    let announce = |event| {
+        if let Event::Phase(SearchProgress { phase: Phase::Planned(cost), .. }) = event {
+            output::hint(&cost.text);
+        }
+    };
+    let ranking =
+        compare_algorithms(plan, &options, &announce, &|| bar.count(), &interrupt::is_requested)?;
     drop(bar);
     if arguments.json {
         return output::print_json(&serde_json::json!(ranking));

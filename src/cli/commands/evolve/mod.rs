@@ -9,7 +9,7 @@ mod study;
 use std::path::PathBuf;
 
 use hms_lab::evolve::{Options, Start};
-use hms_search::{Baselines, CampaignError, EvolveError};
+use hms_search::{Baselines, CampaignError, EvolveError, Launch, SearchError};
 
 use crate::built_in::{self, Kind};
 use crate::failure::Failure;
@@ -26,6 +26,7 @@ Examples:
   hms evolve my.toml --from istio --dry-run           the settings that it may change
   hms evolve my.toml --from full --genes health,supervisor --objective time_to_restore --objective false_alarms
   hms evolve results/NAME-evolved --point 2           confirms another point of that Pareto front
+  hms evolve results/NAME-evolved --analyze           continues a search, and analyzes its winner
   hms run my.toml --stack results/NAME-evolved        run the result
   hms evolve my-campaign.toml                         a campaign: several scenarios, constraints, presets
 
@@ -62,13 +63,13 @@ For a campaign:
   elsewhere: [{ world, seeds, baseline: { client_loss, state_lost }, others: [{ name, client_loss, state_lost, fails }] }]
 For a campaign that lists `algorithms`:
   out, objective, baseline, fresh_seeds, trials, repetitions, p (of Friedman's test),
-  algorithms: [{ algorithm, mean_rank, value, losses, trials_used, feasible, p (against the first) }]";
+  algorithms: [{ algorithm, searches (their folders), mean_rank, value, losses, trials_used, feasible, p (against the first) }]";
 
 /// Finds the setting changes that help most and confirms them on held-out seeds.
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
-    /// A scenario or an optimization campaign: a file, or a built-in name.
+    /// A scenario or an optimization campaign: a file, or a built-in name. The folder of a search continues it.
     #[arg(value_name = "SCENARIO", value_hint = clap::ValueHint::FilePath)]
     campaign: PathBuf,
     /// The baseline stack; default: the scenario's.
@@ -180,9 +181,9 @@ enum Engine {
 }
 
 impl Arguments {
-    /// Rejects the flags that only the search of a scenario has.
-    fn reject_flags_of_scenarios(&self) -> Result<(), Failure> {
-        let flags = [
+    /// The flags that state what a campaign's file states, and whether each is given.
+    fn flags_of_scenarios(&self) -> [(&'static str, bool); 7] {
+        [
             ("--from", self.from.is_some()),
             ("--seed", self.seed.is_some()),
             ("--set", !self.overrides.is_empty()),
@@ -190,14 +191,18 @@ impl Arguments {
             ("--objective", !self.objective.is_empty()),
             ("--genes", !self.genes.is_empty()),
             ("--algorithm", self.algorithm.is_some()),
-        ];
+        ]
+    }
+
+    /// Rejects the flags that only the search of a scenario has.
+    fn reject_flags_of_scenarios(&self) -> Result<(), Failure> {
         let features = [("--allow-duplicate-writes", self.allow_duplicate_writes)];
         reject_flags(
             &features,
             "is for scenarios, and this is a campaign: add \"duplicate_writes\" to `unconstrained`",
         )?;
         reject_flags(
-            &flags,
+            &self.flags_of_scenarios(),
             "is for scenarios, and this is a campaign: state it in the campaign's file (`stack`, \
              [seeds], [search])",
         )
@@ -278,6 +283,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if arguments.point.is_some() {
         return scenario::pick(arguments);
     }
+    if let Some(launch) = Launch::read(&arguments.campaign).map_err(SearchError::from)? {
+        return go_on(arguments, &launch);
+    }
     // `quickstart` names both. With any flag that earlier releases had for scenarios only, it is one.
     let prefer_scenario = arguments.reject_flags_of_scenarios().is_err()
         || arguments.no_stress
@@ -287,4 +295,30 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         return scenario::run(arguments, &file);
     }
     campaign::run(arguments, &built_in::find(Kind::Search, &arguments.campaign)?)
+}
+
+/// Continues the search in a folder, with the inputs that it has stored.
+fn go_on(arguments: &Arguments, launch: &Launch) -> Result<(), Failure> {
+    let flags = [
+        ("--out", arguments.out.is_some()),
+        ("--dry-run", arguments.dry_run),
+        ("--full-size", arguments.full_size),
+        ("--no-stress", arguments.no_stress),
+        ("--allow-duplicate-writes", arguments.allow_duplicate_writes),
+        ("--warm-start", arguments.warm_start.is_some()),
+    ];
+    let why =
+        "is for a new search, and a folder continues its own: name the scenario or the campaign";
+    reject_flags(&[&flags[..], &arguments.flags_of_scenarios()].concat(), why)?;
+
+    let out = Some(arguments.campaign.clone());
+    let arguments = &Arguments { out, resume: !arguments.fresh, ..arguments.clone() };
+    let plan = launch.plan()?;
+    match plan.compared() {
+        Some(compared) => algorithms::run(arguments, &plan, compared.searches(), &compared.text()),
+        None => {
+            let time_limit = TimeLimit::new(&arguments.time);
+            scenario::carry_out(arguments, plan.clone(), time_limit, &plan.name(), None)
+        }
+    }
 }

@@ -6,16 +6,17 @@ use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use hms_inputs::shell::quoted;
+use hms_lab::folders::FolderKind;
 use hms_lab::sweep::{self, Event, Outcome, Shortfall};
 use hms_study::campaign::distributed::Slice;
-use hms_study::campaign::{self, Campaign};
+use hms_study::campaign::{self, Campaign, End, Snapshot};
 
 use crate::built_in::{self, Kind};
 use crate::failure::Failure;
 use crate::progress::CampaignBar;
 use crate::time_limit::{TimeArguments, TimeLimit};
 use crate::version::build;
-use crate::{comparison, cost, folders, interrupt, output, plans};
+use crate::{comparison, cost, folders, interrupt, output, plans, sample};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -24,6 +25,7 @@ Examples:
   hms sweep lan-grid --minutes 10
   hms sweep lan-grid --jobs 2 --limit 50
   hms sweep lan-grid --only 3f2a --keep results/one-run
+  hms sweep unpacked --only 3f2a                   repeats a run from the folder of a sweep alone
   hms sweep results/lan-grid-plan --slice 2/8      a share of a plan (`hms plan`)
 
 Each replicate is run for all configurations before the next begins, so they can be compared at any time, even after --minutes or Ctrl-C. The \
@@ -35,18 +37,21 @@ reused. A plan of another version is recomputed in a new folder, like a campaign
 Exit codes: 0 all runs finished, 5 some are missing (--limit, --minutes), 100 some failed, 130 interrupted.
 --json prints one object:
   campaign, out, runs, measured, failed, missing, results_hash (null while runs are missing), wall_seconds,
-  ranking (configurations, best first),
+  ranking (configurations, best first), invalid (why points of a sample are left out),
+  importance (of a sample): { objective: [{ setting, first_order, total: { estimate, low, high }, direction }] },
   failures: [{ run, configuration, replicate, seed, seed_text, reason }],
   configurations: [{ index, scenario, case, settings, measured, failed, missing, baseline, objectives: { name:
     { unit, count, mean, low, high, difference, difference_low, difference_high } } }]
 low and high bound the 95 % interval of the mean; differences are to the baseline, replicate by replicate.
+For the folder of a sweep: stored_hash, rerun_hash. The exit code is 1 if they differ.
 For a plan: plan, stored, confirmed, left (batches), trials, failed, trial_seconds, wall_seconds";
 
 /// Runs every combination of parameter values in a campaign and compares them.
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
-    /// A campaign file, the name of a built-in sweep campaign, or the folder or URL of a plan.
+    /// A campaign file, the name of a built-in sweep campaign, or the folder or URL of a plan. With
+    /// --only, also the folder of a sweep.
     #[arg(value_name = "CAMPAIGN", value_hint = clap::ValueHint::FilePath)]
     campaign: PathBuf,
     /// Folder for the results.
@@ -137,12 +142,17 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             "--slice and --audit need a plan, and {named} is none: make one with `hms plan \
              CAMPAIGN`"
         )));
+    } else if FolderKind::of(&arguments.campaign) == FolderKind::Sweep {
+        return repeat(arguments);
     } else {
         campaign::load(&built_in::find(Kind::Sweep, &arguments.campaign)?)?
     };
     // Messages name it as the user does.
     campaign.path.clone_from(&arguments.campaign);
     let chosen = sweep::select(&campaign, arguments.only.as_deref())?;
+    if let Some(note) = sample::invalid_points(&campaign) {
+        output::message(&format!("note: {note}"));
+    }
     if !arguments.quiet {
         campaign::without_effect(&campaign)
             .iter()
@@ -167,6 +177,41 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         );
     }
     outcome.shortfall.map_or(Ok(()), |shortfall| Err(shortfall.into()))
+}
+
+/// Repeats a run of a stored sweep. It fails if the events are not the stored ones.
+fn repeat(arguments: &Arguments) -> Result<(), Failure> {
+    let folder = quoted(&arguments.campaign);
+    let Some(only) =
+        arguments.only.as_deref().filter(|_| !arguments.dry_run && arguments.out.is_none())
+    else {
+        return Err(Failure::Invalid(format!(
+            "{folder} holds a sweep\n  fix: name its campaign to continue it, or repeat one run with \
+             `hms sweep {folder} --only RUN_ID --keep DIR`; runs.parquet has the ids"
+        )));
+    };
+    let stored = Snapshot::read(&arguments.campaign)?;
+    let (place, end) = sweep::repeat(&stored, only, arguments.keep.as_deref(), &build())?;
+    let stored_hash = stored.ends[place].as_ref().and_then(End::trace_hash);
+
+    if arguments.json {
+        let hashes =
+            serde_json::json!({ "stored_hash": stored_hash, "rerun_hash": end.trace_hash() });
+        output::print_json(&hashes)?;
+    } else {
+        output::print(&comparison::one_run(&stored.campaign, place, Some(&end)))?;
+        if let Some(keep) = &arguments.keep {
+            output::next(
+                &format!("Results are in {}.", keep.display()),
+                &[format!("hms plot {}", quoted(keep))],
+            );
+        }
+    }
+    if stored_hash.is_some() && stored_hash != end.trace_hash() {
+        let cause = "the run has other events than the stored one: its manifest.json names the version of hms that made it";
+        return Err(Failure::Failed(format!("{folder}: {cause}")));
+    }
+    Ok(())
 }
 
 /// Runs what is missing, with messages and a bar.
@@ -217,6 +262,10 @@ fn useful_next(campaign: &Campaign, outcome: &Outcome, arguments: &Arguments) ->
     }
     let folder = quoted(&outcome.overview.folder);
     let summary = &outcome.overview.summary;
+
+    if campaign.design().is_some() && outcome.is_complete {
+        return vec![format!("hms plot {folder}")];
+    }
 
     // The sweep ranks by its first objective, so the test is of that one too.
     let objective = (campaign.objectives.first())

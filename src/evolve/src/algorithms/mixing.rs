@@ -65,6 +65,16 @@ pub trait Remedies {
     }
 }
 
+/// How the parent of a mutant is selected.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Parents {
+    /// The best member while the search makes progress, and otherwise by a large tournament.
+    #[default]
+    Leader,
+    /// The best of so many members, drawn at random; at least 1.
+    Tournament(usize),
+}
+
 /// How a candidate is made, in the order of [`OPERATORS`].
 #[derive(Clone, Copy, Debug)]
 enum Operator {
@@ -117,6 +127,7 @@ pub struct OptimalMixing<R> {
     /// The number of mutants in a generation, and the most crossovers.
     mutants: usize,
     crossovers: usize,
+    parents: Parents,
 
     /// The population, the best first.
     genomes: Vec<ChangeList>,
@@ -157,6 +168,7 @@ impl<R: Remedies> OptimalMixing<R> {
             rng,
             mutants,
             crossovers,
+            parents: Parents::Leader,
             genomes: Vec::new(),
             scores: Scores::new(1),
             earlier_best: None,
@@ -175,6 +187,12 @@ impl<R: Remedies> OptimalMixing<R> {
         };
         algorithm.queue(ChangeList::new());
         algorithm
+    }
+
+    /// The same with another selection.
+    #[must_use]
+    pub fn selecting(self, parents: Parents) -> Self {
+        OptimalMixing { parents, ..self }
     }
 
     /// The problem's remedies, so that the caller can update them from the evaluations.
@@ -213,17 +231,17 @@ impl<R: Remedies> OptimalMixing<R> {
         self.given.clear();
     }
 
-    /// Selects the parent of a mutant, and returns its row. While the search makes progress, that
-    /// is the best member. After a generation without progress, tournament selection decides.
+    /// Selects the parent of a mutant, and returns its row.
     fn select_parent(&mut self) -> usize {
-        if self.earlier_best.as_ref() != self.genomes.first() {
-            return 0;
-        }
+        let size = match self.parents {
+            Parents::Leader if self.earlier_best.as_ref() != self.genomes.first() => return 0,
+            // In a full population, the best member wins this two times in three.
+            Parents::Leader => POPULATION,
+            Parents::Tournament(size) => size,
+        };
 
-        // The population is sorted, so the lowest row wins. In a full population, that is the best
-        // member two times in three.
-        let entrants = [(); POPULATION].map(|()| self.rng.below(self.genomes.len()));
-        entrants.into_iter().min().unwrap_or(0)
+        // The population is sorted, so the lowest row wins.
+        (0..size).map(|_| self.rng.below(self.genomes.len())).min().unwrap_or(0)
     }
 
     /// Queues the mutants of a generation.

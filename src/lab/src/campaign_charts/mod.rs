@@ -2,6 +2,7 @@
 
 mod choice;
 mod means;
+mod sample;
 mod sweep;
 pub mod titles;
 

@@ -18,10 +18,10 @@ use hms_study::slos;
 
 use super::choice::{Axes, ChartError, Shown, find};
 use super::means::{Mean, Means};
-use super::{NamedChart, titles};
+use super::{NamedChart, sample, titles};
 
 /// An axis whose ends differ by this factor is logarithmic. It then has two labeled powers of ten.
-const LOGARITHMIC_FROM: f64 = 100.0;
+pub(super) const LOGARITHMIC_FROM: f64 = 100.0;
 /// The distance between the dots of one category, which is 1 wide.
 const DOT_SPACING: f64 = 0.1;
 
@@ -57,6 +57,13 @@ pub fn sweep_charts_with(folder: &Path, axes: &Axes) -> Result<Vec<NamedChart>, 
     for means in &figures {
         let charts = match (&across, up) {
             (None, None) => charts_of(means, &layout),
+            (Some(Shown::Factor(across)), None) if layout.design.is_some() => {
+                vec![sample::scatter(means, across)]
+            }
+            _ if layout.design.is_some() => {
+                let cause = "a sampled sweep has no grid: name one of its settings with --x, and a figure with --y";
+                return Err(ChartError::Axis(cause.to_owned()));
+            }
             (Some(Shown::Factor(across)), None) => {
                 curves(means, across, &others(&layout, &[across]))
             }
@@ -163,6 +170,9 @@ impl SweepChart {
 
 /// The charts of a figure if no axis is chosen.
 fn charts_of(means: &Means, layout: &Layout) -> Vec<SweepChart> {
+    if let Some(design) = &layout.design {
+        return Vec::from_iter(sample::importance(means, design));
+    }
     match &numbers_first(layout)[..] {
         [across, up, others @ ..] if up.numbers.is_some() => heat_maps(means, across, up, others),
         [across, others @ ..] => curves(means, across, others),

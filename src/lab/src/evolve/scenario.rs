@@ -95,12 +95,13 @@ pub fn run(
 pub fn compare_algorithms(
     plan: &SearchPlan,
     options: &Options,
+    progress: &(dyn Fn(Event) + Sync),
     count: &dyn Fn(),
     stop: Stop<'_>,
 ) -> Result<Ranking, Error> {
     cost::check(plan.scenarios(), usize::MAX, options.jobs)?;
     let work = |options: &SearchOptions<'_>| hms_search::compare_variants(plan, options, count);
-    Ok(with_options(choose_folder(plan, options), options, &|_| {}, stop, work)?)
+    Ok(with_options(choose_folder(plan, options), options, progress, stop, work)?)
 }
 
 /// Confirms another point of a finished search's front, or some of its changes, on held-out seeds.

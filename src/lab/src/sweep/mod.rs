@@ -13,7 +13,7 @@ use hms_inputs::text_files::read_text;
 use hms_results::{Build, ResultsError};
 use hms_sim::kernel::RunError;
 use hms_study::campaign::{
-    self, Campaign, Configuration, End, Opening, Overview, Step, Sweep, SweepError,
+    self, Campaign, Configuration, End, Opening, Overview, Snapshot, Step, Sweep, SweepError,
 };
 use serde_json::Value;
 
@@ -177,12 +177,38 @@ pub enum Error {
 /// [`Error::NoSuchRun`] and [`Error::AmbiguousRun`].
 pub fn select(campaign: &Campaign, only: Option<&str>) -> Result<Vec<usize>, Error> {
     let Some(only) = only else { return Ok((0..campaign.run_count()).collect()) };
-    let found = campaign.find(only);
-    match found.len() {
-        1 => Ok(found),
-        0 => Err(Error::NoSuchRun(only.to_owned())),
-        several => Err(Error::AmbiguousRun(only.to_owned(), several)),
+    Ok(vec![single(&campaign.find(only), only)?])
+}
+
+fn single(found: &[usize], prefix: &str) -> Result<usize, Error> {
+    match found {
+        [place] => Ok(*place),
+        [] => Err(Error::NoSuchRun(prefix.to_owned())),
+        several => Err(Error::AmbiguousRun(prefix.to_owned(), several.len())),
     }
+}
+
+/// Repeats the run whose id begins with `only`, from the inputs in the folder of its sweep. With
+/// `keep`, it writes all its tables there. Returns its place, and how it has ended now.
+///
+/// # Errors
+/// [`Error`].
+pub fn repeat(
+    stored: &Snapshot,
+    only: &str,
+    keep: Option<&Path>,
+    build: &Build,
+) -> Result<(usize, End), Error> {
+    let place = single(&stored.find(only)?, only)?;
+    let inputs = stored.campaign.run(place).inputs;
+    cost::check([&inputs], 1, 1)?;
+    keep.map(hms_results::check_place).transpose()?;
+
+    let outcome = inputs.trial().run()?;
+    if let Some(folder) = keep {
+        hms_results::write(folder, &inputs, &outcome, build)?;
+    }
+    Ok((place, End::measured(&outcome, inputs.scenario())))
 }
 
 /// Performs the requested runs that the folder lacks. Finished runs are saved as they end.

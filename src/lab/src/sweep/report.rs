@@ -76,8 +76,25 @@ pub fn to_json(campaign: &Campaign, overview: &Overview, wall: Duration) -> Valu
         "wall_seconds": wall.as_secs_f64(),
         "ranking": summary.ranking,
         "failures": failures,
+        "invalid": campaign.invalid,
+        "importance": importance(campaign, overview),
         "configurations": configurations,
     })
+}
+
+/// For each objective of a sampled sweep, its settings with their effects.
+fn importance(campaign: &Campaign, overview: &Overview) -> Option<Map<String, Value>> {
+    let design = campaign.design()?;
+    let of_figure = |name: &String| {
+        let found = design.importance(|at| overview.summary.mean(at, name));
+        let row = |(path, found): (&str, _)| {
+            let mut row = json!(found);
+            row["setting"] = json!(path);
+            row
+        };
+        (name.clone(), found.into_iter().map(row).collect())
+    };
+    Some(campaign.objectives.iter().map(|figure| of_figure(&figure.name)).collect())
 }
 
 /// The object of `hms sweep --dry-run --json`, which lists the runs at these places.

@@ -20,6 +20,7 @@ pub(super) fn write(
 /// Writes a frame. Numbers that are not finite become `null`, as JSON has none.
 pub(super) fn write_frame(mut frame: DataFrame, out: &mut dyn Write) -> Result<(), ExportError> {
     if let Some(index) = frame.get_column_index(SEED)
+        && frame.get_column_index(SEED_TEXT).is_none()
         && let Ok(seeds) = frame.columns()[index].u64()
     {
         let texts = seeds.iter().map(|seed| seed.map(|seed| seed.to_string()));

@@ -17,6 +17,8 @@ pub struct Rule {
     pub at: Option<Instants>,
     /// Time between occurrences.
     pub every: Option<RandomValue<Time>>,
+    /// When the time to the first occurrence begins.
+    pub since: Option<Time>,
     /// End of the occurrences.
     pub until: Option<Time>,
     /// A file of occurrences.
@@ -47,9 +49,12 @@ macro_rules! fault_kinds {
                     name: Option<String>,
                     /// Start: one time or a list of times, before the end of the run.
                     at: Option<Instants>,
-                    /// Time from the end of a fault (or the start of the run) to the next one. Each
+                    /// Time from the end of a fault (or from `since`) to the next one. Each
                     /// target has times of its own.
                     every: Option<RandomValue<Time>>,
+                    /// With `every`: the time to the first fault counts from here, so none starts
+                    /// before. Default: the start of the run.
+                    since: Option<Time>,
                     /// With `every`: no fault starts from this time on, which leaves time to
                     /// recover. Default: the end of the run.
                     until: Option<Time>,
@@ -86,8 +91,8 @@ macro_rules! fault_kinds {
             pub fn split(self) -> (Rule, Detail) {
                 match self {
                     $(
-                        Fault::$kind { name, at, every, until, trace, r#for, target, group, $($field,)* } => (
-                            Rule { name, at, every, until, trace, r#for, target, group },
+                        Fault::$kind { name, at, every, since, until, trace, r#for, target, group, $($field,)* } => (
+                            Rule { name, at, every, since, until, trace, r#for, target, group },
                             Detail::$kind { $($field,)* },
                         ),
                     )+

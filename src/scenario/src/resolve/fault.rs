@@ -57,7 +57,7 @@ impl Resolver<'_> {
         assert_eq!(kind.facts().name, kind_name, "files and results name a kind alike");
         let scope = kind.facts().scope;
 
-        let Rule { name, at, every, until, trace, r#for, target, group } = rule;
+        let Rule { name, at, every, since, until, trace, r#for, target, group } = rule;
         if kind.is_instantaneous() && r#for.is_some() {
             let problem = Problem::new(
                 "",
@@ -139,17 +139,28 @@ impl Resolver<'_> {
             self.start(at, every, trace, Replay { kind: &kind, name: kind_name, on_nodes }, place);
         if let model::Start::Every(gap) = &start {
             self.check_occurrence_count(gap, until, duration.as_ref(), &target, place);
-        } else if until.is_some() {
-            let problem = Problem::new("", "`until` has no effect without `every`");
-            self.blame(
-                &place.key("until"),
-                problem.help("remove it; `for` says how long a fault lasts"),
-            );
+            let end = until.map_or(self.duration, |until| until.0.min(self.duration));
+            if let Some(since) = since.filter(|since| since.0 >= end) {
+                let problem = Problem::new("", format!("no fault can start from {since} on"));
+                let expected = format!("a time below {}", Time(end));
+                self.blame(&place.key("since"), problem.expected(expected));
+            }
+        } else {
+            for (key, time, help) in [
+                ("since", since, "remove it; `at` says when a fault starts"),
+                ("until", until, "remove it; `for` says how long a fault lasts"),
+            ] {
+                if time.is_some() {
+                    let problem =
+                        Problem::new("", format!("`{key}` has no effect without `every`"));
+                    self.blame(&place.key(key), problem.help(help));
+                }
+            }
         }
 
-        let until = until.map(|until| hms_machine::Instant::ZERO + until.0);
+        let [since, until] = [since, until].map(|time| Some(hms_machine::Instant::ZERO + time?.0));
         let name = name.unwrap_or_else(|| format!("{kind_name}-{index}"));
-        model::Fault { name, kind, target, start, until, duration, group }
+        model::Fault { name, kind, target, start, since, until, duration, group }
     }
 
     /// Resolves when a rule fires. Exactly one of `at`, `every` and `trace` must be given.

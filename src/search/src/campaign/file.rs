@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use toml::Spanned;
 
+use super::variant::Variant;
 use crate::goals::CLIENTS;
 
 /// An optimization campaign: what is searched, under which faults, for which objectives.
@@ -148,15 +149,34 @@ pub(crate) enum Combine {
 pub(crate) struct Search {
     /// Name of the algorithm, from the table below.
     pub(crate) algorithm: AlgorithmName,
-    /// Compares these algorithms, in place of one search. Each gets the same `trials`.
-    #[schemars(with = "Option<Vec<AlgorithmName>>")]
-    pub(crate) algorithms: Option<Spanned<Vec<AlgorithmName>>>,
-    /// How often each of the `algorithms` searches, each time with other seeds; by default 5.
+    /// Compares these methods, in place of one search. Each is the name of an algorithm, or a variant
+    /// such as `{ name = "small", population = 8 }`. All get the same `trials`, by default 2000.
+    #[schemars(with = "Option<Vec<Entry>>")]
+    pub(crate) algorithms: Option<Spanned<Vec<Spanned<Entry>>>>,
+    /// How often each of the `algorithms` searches, each time with other seeds; by default 10, or 5
+    /// if the file states `trials`.
     #[schemars(with = "Option<u32>", range(min = 2, max = 100))]
     pub(crate) repetitions: Option<Spanned<u32>>,
-    /// New candidates of a generation.
+    /// New candidates of a generation. An algorithm for vectors also keeps so many.
     #[schemars(range(min = 4, max = 10_000))]
     pub(crate) population: u32,
+    /// How parents are selected, from the table below.
+    pub(crate) selection: Option<String>,
+    /// The crossover, from the table below. By default a genetic algorithm adapts how often it uses
+    /// `simulated-binary`, `uniform` and mutation alone.
+    pub(crate) crossover: Option<String>,
+    /// The mutation, from the table below. By default a genetic algorithm adapts how often it uses
+    /// `polynomial` and `heavy-tailed`.
+    pub(crate) mutation: Option<String>,
+    /// The probability that a pair is crossed before it is mutated. With it nothing adapts, and the
+    /// defaults are `simulated-binary` and `polynomial`. `sms-emoa` and `spea2` always work so, by
+    /// default with 0.9. For `guided`, the most crossovers for each mutant; by default 1.
+    #[schemars(range(min = 0.0, max = 1.0))]
+    pub(crate) crossover_rate: Option<f64>,
+    /// The probability that a gene mutates; by default two genes of a child do on average, and one in
+    /// `sms-emoa` and `spea2`.
+    #[schemars(range(min = 0.0, max = 1.0))]
+    pub(crate) mutation_rate: Option<f64>,
     /// The search ends after this many generations.
     #[schemars(range(min = 1, max = 1_000_000))]
     pub(crate) generations: u32,
@@ -182,11 +202,43 @@ impl Default for Search {
             algorithms: None,
             repetitions: None,
             population: 40,
+            selection: None,
+            crossover: None,
+            mutation: None,
+            crossover_rate: None,
+            mutation_rate: None,
             generations: 30,
             trials: None,
             patience: None,
             target: None,
             window: 8,
+        }
+    }
+}
+
+/// An algorithm by its name, or a variant of one.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(untagged)]
+#[schemars(inline)]
+pub(crate) enum Entry {
+    Named(AlgorithmName),
+    Variant(Box<Variant>),
+}
+
+impl File {
+    /// The method that `[search]` and `[islands]` state.
+    pub(crate) fn method(&self) -> Variant {
+        let search = self.search.clone();
+        Variant {
+            name: None,
+            algorithm: Some(search.algorithm),
+            population: Some(search.population),
+            selection: search.selection,
+            crossover: search.crossover,
+            mutation: search.mutation,
+            crossover_rate: search.crossover_rate,
+            mutation_rate: search.mutation_rate,
+            islands: self.islands.clone(),
         }
     }
 }
@@ -259,6 +311,10 @@ enum Width {
 }
 
 impl AlgorithmName {
+    pub(crate) fn named(name: &str) -> Option<AlgorithmName> {
+        serde_json::from_value(name.into()).ok()
+    }
+
     /// As a file writes it.
     pub(crate) fn key(self) -> String {
         serde_json::json!(self).as_str().expect("a name is a text").to_owned()
@@ -354,7 +410,7 @@ pub(crate) enum RaceName {
 }
 
 /// Several populations.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Deserialize, serde::Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "islands")]
 pub(crate) struct Islands {
@@ -383,7 +439,7 @@ fn two() -> u32 {
 }
 
 /// Which population sends migrants to which.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, serde::Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum TopologyName {
     /// Each to the next.
@@ -440,6 +496,10 @@ pub fn reference() -> String {
             algorithms().for_each(|(name, about)| {
                 text.push_str(&format!("| `{name}` | {} |\n", about.replace('\n', " ")))
             });
+            text += &super::operators::reference();
+            text += "\nA variant among `algorithms` has a `name`, and any of `algorithm`, `population`, \
+                     the operators, their rates and `islands = { count = … }`. The rest comes from \
+                     `[search]` and `[islands]`, as far as its algorithm has it.\n";
         }
     }
     let about = SCHEMA.pointer("/definitions/phase").expect("the schema defines its tables");

@@ -15,8 +15,10 @@ pub(crate) mod compared;
 pub(crate) mod file;
 mod frozen;
 pub(crate) mod objectives;
+pub(crate) mod operators;
 mod reader;
 pub(crate) mod settings;
+pub(crate) mod variant;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -4,17 +4,18 @@
 //! Problems are collected, each with its place in the file, so that all of them are reported at
 //! once.
 
+use std::collections::BTreeMap;
 use std::ops::Range as Bytes;
 
-use hms_evolve::algorithms::{Migration, Topology};
 use hms_inputs::parameters::{number, parameters};
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
 use hms_scenario::{Problem, parse_time};
 use hms_stack::overrides::SCENARIO_SETTINGS;
 use hms_stack::{Configuration, Tunable, Value};
+use toml::de::DeTable;
 
-use super::file::{AlgorithmName, Combine, File, RaceName, TopologyName};
+use super::file::{Combine, File, RaceName};
 use super::{Settings, StoppingRule};
 use crate::genes::Range;
 use crate::goals::combination::Combination;
@@ -258,35 +259,14 @@ impl Reader<'_> {
                 Problem::new("search.algorithm", reason).help(format!("{help}, or use `nsga2`"));
             self.report(file.objectives.span(), problem);
         }
-        if search.algorithm == AlgorithmName::Guided && file.islands.is_some() {
-            let problem = Problem::new("search.algorithm", "`guided` has one population");
-            self.report(0..0, problem.help("remove [islands], or use `nsga2`"));
-        }
         if seeds.most < seeds.first {
             let message =
                 format!("seeds.most ({}) is below seeds.first ({})", seeds.most, seeds.first);
             self.report(0..0, Problem::new("seeds.most", message).help("raise seeds.most"));
         }
         let stopping_rule = self.stopping_rule(file);
-        let islands = file.islands.as_ref().map(|islands| {
-            let count = islands.count as usize;
-            let columns = (1..=count).find(|columns| columns * columns >= count).unwrap_or(1);
-            let topology = match islands.topology {
-                TopologyName::Ring => Topology::Ring,
-                TopologyName::Torus => Topology::Torus { columns },
-                TopologyName::Full => Topology::Full,
-                TopologyName::Random => Topology::Random,
-            };
-            (
-                count,
-                Migration {
-                    topology,
-                    interval: u64::from(islands.every),
-                    migrants: islands.migrants as usize,
-                },
-            )
-        });
-        Settings {
+        let settings = Settings {
+            operators: Default::default(),
             algorithm: search.algorithm,
             population: search.population as usize,
             generations: u64::from(search.generations),
@@ -294,12 +274,46 @@ impl Reader<'_> {
             patience: search.patience.map(u64::from),
             target: search.target,
             window: search.window as usize,
-            islands,
+            islands: None,
             master_seed: Seed(seeds.root),
             seeds: (u64::from(seeds.first), u64::from(seeds.most)),
             stopping_rule,
             validation: u64::from(seeds.validation),
             held_out: u64::from(seeds.held_out),
+        };
+
+        // In a comparison, the method is only what the variants have in common.
+        if search.algorithms.is_some() {
+            return settings;
+        }
+        file.method().applied_to(&settings).unwrap_or_else(|problems| {
+            self.report_in("search", self.span_of_search(), problems);
+            settings
+        })
+    }
+
+    /// Where `[search]` has each of its keys.
+    pub(super) fn span_of_search(&self) -> impl Fn(&str) -> Bytes<usize> + use<> {
+        let root = DeTable::parse(self.text).expect("the shape has been checked").into_inner();
+        let search = root.get("search").and_then(|search| search.get_ref().as_table());
+        let spans = search
+            .into_iter()
+            .flatten()
+            .map(|(key, value)| (key.get_ref().to_string(), value.span()));
+        let spans: BTreeMap<String, Bytes<usize>> = spans.collect();
+        move |key| spans.get(key).cloned().unwrap_or(0..0)
+    }
+
+    /// Reports problems whose paths are keys of a `table`.
+    pub(super) fn report_in(
+        &mut self,
+        table: &str,
+        span_of: impl Fn(&str) -> Bytes<usize>,
+        problems: Vec<Problem>,
+    ) {
+        for problem in problems {
+            let (at, path) = (span_of(&problem.path), format!("{table}.{}", problem.path));
+            self.report(at, Problem { path, ..problem });
         }
     }
 }

@@ -4,6 +4,7 @@ use hms_evolve::algorithms::Migration;
 use hms_machine::Seed;
 
 use super::file::AlgorithmName;
+use super::operators::Operators;
 
 /// Fewer pairs never give p ≤ 0.05: with all differences of one sign, the two-sided sign-flip test
 /// gives 2 / 2^n (before any correction).
@@ -28,6 +29,7 @@ pub(crate) const VALIDATION_SEEDS: usize = 12;
 #[derive(Clone, Debug)]
 pub struct Settings {
     pub(crate) algorithm: AlgorithmName,
+    pub(crate) operators: Operators,
     /// New candidates of a generation.
     pub population: usize,
     /// Generations after which it ends.
@@ -77,6 +79,7 @@ impl Settings {
         let first = if has_episodes { first.clamp(2, FIRST_EPISODES_MAX) } else { first.min(2) };
         Settings {
             algorithm,
+            operators: Operators::default(),
             population: OFFSPRING,
             generations: u64::MAX,
             trials: Some(trials),

@@ -37,6 +37,7 @@ pub(crate) fn methods(
         let mut settings = Settings {
             algorithm,
             islands: None,
+            operators: Default::default(),
             trials: Some(budget),
             ..plan.settings.unlimited()
         };

@@ -324,6 +324,11 @@ impl SearchPlan {
         }
     }
 
+    /// The name of its scenario, or its own if it has several.
+    pub(crate) fn system(&self) -> String {
+        if self.scenarios().len() > 1 { self.name() } else { self.inputs().scenario().name.clone() }
+    }
+
     /// The name of the winner, and those of the best in each objective if a campaign has several.
     pub(crate) fn names_of_choices(&self) -> (&'static str, Vec<String>) {
         let Some(campaign) = &self.campaign else { return (WINNER, Vec::new()) };
@@ -353,7 +358,8 @@ impl SearchPlan {
             let program = hms_study::sources::OF_TRIAL;
             text += &format!("campaign = \"{digest}\"\nsimulator = {program:?}\n");
             if let Some(compared) = &campaign.compared {
-                text += &format!("compared = \"{}\"\n", compared.text());
+                let variants = format!("{} {:?}", compared.text(), compared.variants);
+                text += &format!("compared = {}\n", toml::Value::from(variants));
             }
         }
         if self.sizes.are_scaled() {

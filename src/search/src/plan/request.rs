@@ -52,8 +52,7 @@ pub fn algorithms(objectives: usize) -> Vec<&'static str> {
 }
 
 fn engine(name: &str) -> Option<AlgorithmName> {
-    serde_json::from_value(name.into())
-        .ok()
+    AlgorithmName::named(name)
         .filter(|algorithm| !matches!(algorithm, AlgorithmName::Default | AlgorithmName::Guided))
 }
 

@@ -14,6 +14,7 @@ use super::{Parts, SearchError, SearchPlan};
 use crate::campaign::SearchCampaign;
 use crate::campaign::compared::Compared;
 use crate::campaign::settings::PAIRS_MIN;
+use crate::campaign::variant::Variant;
 use crate::goals::combination::NamedScenario;
 use crate::storage::EvolveError;
 
@@ -107,6 +108,18 @@ impl SearchPlan {
     /// The algorithms that it compares, in place of one search.
     pub fn compared(&self) -> Option<&Compared> {
         self.campaign()?.compared.as_ref()
+    }
+
+    /// One search of that comparison. It has no stress test.
+    pub(crate) fn repetition(
+        &self,
+        variant: &Variant,
+        number: u32,
+    ) -> Result<SearchPlan, SearchError> {
+        let campaign =
+            self.campaign().expect("only a campaign compares").repetition(variant, number);
+        let campaign = campaign.map_err(|error| SearchError::Request(error.to_string()))?;
+        Ok(SearchPlan::of_campaign(&campaign, false)?)
     }
 
     /// The text of its campaign, if it has one.

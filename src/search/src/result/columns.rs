@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use hms_evolve::genome::ChangeLists;
 use hms_evolve::indicators::hypervolume::hypervolume;
-use hms_evolve::indicators::{diversity, spacing};
+use hms_evolve::indicators::spacing;
 use hms_evolve::run::Evaluation;
 use hms_evolve::scores::{Dominance, dominance};
 use hms_inputs::effects::dependencies::idle;
@@ -85,9 +84,6 @@ fn of_candidates(frame: &mut Frame, campaign: &SearchCampaign, rows: &[(&Changes
 
 pub(super) fn of_generations(frame: &mut Frame, campaign: &SearchCampaign, steps: &[Step]) {
     let width = campaign.goals.targets.len();
-    let values = campaign.space.genes.iter().map(|gene| gene.values.len()).collect();
-    let lists =
-        ChangeLists::new(values, campaign.space.genes.len()).expect("the genes have values");
     let help = "Trials that racing has saved so far.";
     frame.counts("trials_saved", help, |row| Some(steps[row].saved));
     let help = "Share of the population that meets the campaign's constraints.";
@@ -99,10 +95,6 @@ pub(super) fn of_generations(frame: &mut Frame, campaign: &SearchCampaign, steps
     frame.numbers("hypervolume", "", help, |row| Some(volume(&steps[row])));
     let help = "Spacing of that front (Schott 1995).";
     frame.numbers("spacing", "", help, |row| Some(spacing(&front(&steps[row]), width)));
-    frame.numbers("diversity", "", "Mean distance of two members, 0 to 1.", |row| {
-        let members = steps[row].members.iter().map(|member| member.changes.clone());
-        Some(diversity(&lists, &Vec::from_iter(members)))
-    });
     frame.texts("preset", "The best preset.", |row| Some(steps[row].preset.as_ref()?.0.clone()));
     for (at, target) in campaign.goals.targets.iter().enumerate() {
         let name = format!("preset_{}", target.name);

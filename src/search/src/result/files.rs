@@ -54,8 +54,8 @@ fn plot_paths(folder: &Path) -> impl Iterator<Item = PathBuf> {
     names.map(|name| folder.join(format!("{name}.svg")))
 }
 
-/// Removes the results of an earlier search in the folder, and writes the baseline. Except for a
-/// campaign, it also writes the inputs from which the search can resume.
+/// Removes the results of an earlier search in the folder, and writes the baseline and the
+/// inputs from which the search can resume.
 pub(crate) fn begin(folder: &Path, plan: &SearchPlan) -> Result<(), FileError> {
     let results = [
         RESULT_FILE,
@@ -83,9 +83,7 @@ pub(crate) fn begin(folder: &Path, plan: &SearchPlan) -> Result<(), FileError> {
         files::remove(&path)?;
     }
     crate::result::sections::remove(folder)?;
-    if plan.campaign().is_none() {
-        super::launch::write(folder, plan)?;
-    }
+    super::launch::write(folder, plan)?;
     files::replace(&folder.join(BASE_STACK), plan.inputs().stack_text().as_bytes())
 }
 

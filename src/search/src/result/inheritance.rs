@@ -14,8 +14,8 @@ use super::launch::Launch;
 use crate::genes::space::Changes;
 use crate::plan::{METHOD, SearchError, SearchPlan};
 use crate::stages::answer::study::BEST;
-use crate::storage::tables::{GENERATIONS, HISTORY};
-use crate::storage::{EvolveError, Folder, Opening, SCENARIO_SEARCH};
+use crate::storage::tables::{FRONT, GENERATIONS, HISTORY, LEADERS};
+use crate::storage::{CAMPAIGN, EvolveError, FORMER_STATE, Folder, Opening, SCENARIO_SEARCH};
 
 /// The copy of the earlier search's best candidate, in the folder `best`.
 const INHERITED: &str = "inherited.toml";
@@ -38,17 +38,25 @@ pub(crate) fn take_over(path: &Path, plan: &SearchPlan, opening: Opening) -> Res
         copy(&path.join(table), &path.join(format!("{table}.old")))?;
     }
 
-    // This comes last, so that an interruption leaves the earlier search.
-    files::replace(&path.join(SCENARIO_SEARCH), plan.identity().as_bytes())
+    // This comes after the copies, so that an interruption leaves the earlier search.
+    files::replace(&path.join(SCENARIO_SEARCH), plan.identity().as_bytes())?;
+    FORMER_STATE.iter().try_for_each(|file| files::remove(&path.join(file)))
 }
 
 fn holds_earlier_form(path: &Path, plan: &SearchPlan) -> bool {
     let identity = fs::read_to_string(path.join(SCENARIO_SEARCH)).unwrap_or_default();
     let method =
         identity.parse::<toml::Table>().ok().and_then(|keys| keys.get("method")?.as_integer());
-    let is_earlier = method.is_some_and(|method| method < i64::from(METHOD));
-    if !is_earlier || path.join(RESULT_FILE).exists() || plan.campaign().is_some() {
+    let has = |file: &str| path.join(file).exists();
+    let is_earlier = method.map_or(has(FORMER_STATE[0]), |method| method < i64::from(METHOD));
+    if !is_earlier || has(RESULT_FILE) {
         return false;
+    }
+    if let Some(text) = plan.text() {
+        // The first releases wrote no answer, and a comparison has none.
+        let has_ended = has(LEADERS) || (method.is_none() && has(FRONT));
+        return !has_ended
+            && fs::read_to_string(path.join(CAMPAIGN)).is_ok_and(|stored| stored == text);
     }
 
     // The run id in the identity covers every parameter, so it changes with each release.

@@ -1,4 +1,4 @@
-//! What the search of a scenario was asked for. With it, a folder can continue by itself.
+//! What a search was asked for. With it, a folder can continue by itself.
 
 use std::fs;
 use std::path::Path;
@@ -9,6 +9,7 @@ use hms_machine::Seed;
 use hms_trial::Detail;
 use serde::{Deserialize, Serialize};
 
+use crate::campaign::{Frozen, SearchCampaign};
 use crate::plan::change::{StoredChange, stored_changes};
 use crate::plan::request::Request;
 use crate::plan::{SearchError, SearchPlan};
@@ -27,6 +28,8 @@ pub struct Launch {
     pub request: Request,
     /// The changes that it tries first.
     pub start: Vec<StoredChange>,
+    /// The campaign that states it, if any.
+    pub campaign: Option<SearchCampaign>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -39,10 +42,12 @@ struct StoredLaunch {
     baseline: String,
     request: Request,
     start: Vec<StoredChange>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    campaign: Option<Frozen>,
 }
 
 impl Launch {
-    /// Reads a folder; `None` for a campaign, and for a search of an earlier release.
+    /// Reads a folder; `None` for some searches of earlier releases.
     ///
     /// # Errors
     /// [`NoRecommendation::Unreadable`].
@@ -59,6 +64,7 @@ impl Launch {
         let texts = Texts { scenario: stored.scenario, files, stack: stored.stack };
         let inputs = Inputs::from_texts(texts, Seed(stored.seed.parse()?), Detail::Changes)?;
         Ok(Launch {
+            campaign: stored.campaign.map(|frozen| frozen.thaw(&inputs)).transpose()?,
             inputs,
             baseline: stored.baseline,
             request: stored.request,
@@ -71,7 +77,10 @@ impl Launch {
     /// # Errors
     /// As [`SearchPlan::new`].
     pub fn plan(&self) -> Result<SearchPlan, SearchError> {
-        let mut plan = SearchPlan::new(&self.inputs, &self.baseline, &self.request)?;
+        let mut plan = match &self.campaign {
+            Some(campaign) => SearchPlan::of_campaign(campaign, !self.request.no_stress)?,
+            None => SearchPlan::new(&self.inputs, &self.baseline, &self.request)?,
+        };
         plan.start_from(&self.start);
         Ok(plan)
     }
@@ -91,6 +100,7 @@ pub(super) fn write(folder: &Path, plan: &SearchPlan) -> Result<(), FileError> {
         baseline: plan.baseline.clone(),
         request: plan.request.clone(),
         start: stored_changes(plan, &plan.start),
+        campaign: plan.campaign().map(Frozen::of),
     };
     files::replace(
         &folder.join(FILE),

@@ -1,5 +1,6 @@
 //! The files of a search: what it writes for people and programs, and how they are read again.
 
+pub(crate) mod about;
 pub mod charts;
 pub(crate) mod columns;
 pub(crate) mod files;

@@ -1,8 +1,9 @@
 //! The tables of a search, which `hms plot`, `hms export`, Python and the app read.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use hms_machine::statistics::ratio;
 use hms_results::{ResultsError, Role};
 use hms_trial::ObjectiveKind;
 
@@ -16,7 +17,6 @@ use crate::plan::conditions::Condition;
 use crate::plan::criteria::Criteria;
 use crate::rating::Rated;
 use crate::rating::trials::Trials;
-use crate::stages::evolve::algorithm::OPERATORS;
 use crate::stages::evolve::course::{Course, Entry, Step};
 use crate::stages::front::Point;
 use crate::storage::tables::{FRONT, Frame, GENERATIONS, HISTORY};
@@ -63,22 +63,44 @@ pub(crate) fn write_search(
         stated::of_generations(&mut frame, campaign, steps);
     }
     add_mechanisms(&mut frame, plan, steps);
+    add_successes(&mut frame, course);
     frame.write(folder, GENERATIONS, &["generation"])
 }
 
-/// Adds operator rates, islands and phases, as far as the search has them.
-fn add_mechanisms(frame: &mut Frame, plan: &SearchPlan, steps: &[Step]) {
-    let learned = |row: usize| &steps[row].learned;
-    if learned(0).rates.is_some() {
-        for (position, name) in OPERATORS.iter().enumerate() {
-            let rate = |row| Some(learned(row).rates?[position]);
-            frame.numbers(
-                &format!("rate_{name}"),
-                "ratio",
-                "How often this operator is chosen.",
-                rate,
-            );
+/// Adds for each operator how many candidates it has made so far, and which share of them succeeded.
+fn add_successes(frame: &mut Frame, Course { candidates, steps }: &Course) {
+    let mut counts: BTreeMap<&str, Vec<[u64; 2]>> = BTreeMap::new();
+    for Entry { tried, kept_until, .. } in
+        candidates.iter().filter(|entry| !entry.tried.changes.is_empty())
+    {
+        // The number of an island or of a member of a portfolio comes first.
+        let operator = tried.operator.rsplit(' ').next().unwrap_or_default();
+        let by_step = counts.entry(operator).or_insert_with(|| vec![[0; 2]; steps.len()]);
+        for [made, kept] in by_step.iter_mut().skip(tried.generation) {
+            *made += 1;
+            *kept += u64::from(kept_until.is_some());
         }
+    }
+
+    for (operator, counts) in counts {
+        let help = "Candidates that this operator has made so far.";
+        frame.counts(&format!("made_{operator}"), help, |row| Some(counts[row][0]));
+        let help = "The share of them that got among the six best feasible candidates.";
+        let share = |row: usize| ratio(counts[row][1] as f64, counts[row][0] as f64);
+        frame.numbers(&format!("success_{operator}"), "ratio", help, share);
+    }
+}
+
+/// Adds the diversity, and operator rates, islands and phases as far as the search has them.
+fn add_mechanisms(frame: &mut Frame, plan: &SearchPlan, steps: &[Step]) {
+    let help =
+        "The share of their changes in which two members of the population differ, on average.";
+    frame.numbers("diversity", "", help, |row| Some(steps[row].diversity));
+
+    let learned = |row: usize| &steps[row].learned;
+    for (position, (name, _)) in learned(0).rates.iter().enumerate() {
+        let rate = |row| Some(learned(row).rates[position].1);
+        frame.numbers(&format!("rate_{name}"), "ratio", "How often this operator is chosen.", rate);
     }
 
     for island in 0..learned(0).islands.len() {

@@ -3,6 +3,8 @@
 //! ```text
 //! search.toml         what identifies the search
 //! campaign.toml       its campaign, if it has one
+//! launch.json         its inputs, from which it can continue
+//! method.json         its system, method and seed; started.txt has its date
 //! cells.bin           the result of every trial, appended as it comes; a later search in this folder does not repeat them
 //! cells.bin.old       the same of another program, set aside by --fresh; .old-2 and so on where there is one already
 //! lock                held by the process that works here
@@ -28,13 +30,13 @@ use thiserror::Error;
 
 /// The folder of the stack files.
 pub const BEST: &str = "best";
-const CAMPAIGN: &str = "campaign.toml";
+pub(crate) const CAMPAIGN: &str = "campaign.toml";
 /// File of the baseline, from which candidates take everything that is not a gene.
 pub const BASE_STACK: &str = "base.toml";
 /// What identifies a search.
 pub(crate) const SCENARIO_SEARCH: &str = "search.toml";
 /// The state of a campaign of an earlier release.
-const FORMER_STATE: [&str; 2] = ["checkpoint.bin", "individuals.bin"];
+pub(crate) const FORMER_STATE: [&str; 2] = ["checkpoint.bin", "individuals.bin"];
 pub(crate) const TRIAL_LOG: &str = "cells.bin";
 const LOCK: &str = "lock";
 

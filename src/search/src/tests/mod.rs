@@ -8,6 +8,7 @@ mod changing;
 mod decoding;
 mod gate;
 mod goals;
+mod operators;
 mod pooling;
 mod reference;
 pub(crate) mod searching;

@@ -255,8 +255,9 @@ fn folders_are_not_mixed_up() {
     foreign[10] ^= 1;
     fs::write(out.join("cells.bin"), &foreign).unwrap();
     fs::rename(out.join("search.toml"), out.join("checkpoint.bin")).unwrap();
-    assert!(told(Opening::Resume).contains("--fresh starts again"));
-    assert!(told(Opening::Fresh).contains("interrupted"));
+    let of_other = search(&other, &out, Opening::Resume, 1, 1).unwrap_err();
+    assert!(of_other.to_string().contains("--fresh starts again"));
+    assert!(told(Opening::Resume).contains("interrupted"));
     assert!(fs::read(out.join("cells.bin.old")).unwrap() == foreign);
 }
 

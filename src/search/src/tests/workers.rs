@@ -51,6 +51,24 @@ fn workers_run_all_trials_of_a_campaign_also_those_of_its_presets() {
 }
 
 #[test]
+fn a_comparison_whose_workers_die_resumes_and_ends_as_on_one_machine() {
+    let variants = "algorithms = [{ population = 4 }, 'random']\ntrials = 60\nrepetitions = 2";
+    let plan = Bench::new(&CAMPAIGN.replace("generations = 3", variants)).plan();
+    let (folder, build) = (tempfile::tempdir().unwrap(), Build::default());
+    let compare = |name: &str, opening, workers: Option<&dyn Workers>| {
+        let out = folder.path().join(name);
+        let options = SearchOptions { opening, workers, ..budget::options(&out, &build) };
+        crate::compare_variants(&plan, &options, &|| {}).map(|ranking| ranking.table())
+    };
+
+    let died = compare("there", Opening::New, Some(&Mortal(300.into())));
+    assert!(matches!(died, Err(SearchError::Workers(_))), "{died:?}");
+    assert!(folder.path().join("there/searches/population-4-1").join(crate::RESULT_FILE).is_file());
+    let there = compare("there", Opening::Resume, Some(&Mortal(usize::MAX.into()))).unwrap();
+    assert_eq!(there, compare("here", Opening::New, None).unwrap());
+}
+
+#[test]
 fn a_search_whose_workers_die_resumes_and_ends_as_on_one_machine() {
     let scenario = r#"version = 1
         run = { duration = "4s", warmup = "1s", running = true }

@@ -35,12 +35,12 @@ pub(super) const RUNS_MAX: usize = 10_000_000;
 /// Mistakes that are reported at most; one wrong value may be part of thousands of combinations.
 const PROBLEMS_MAX: usize = 20;
 
-/// Expands a campaign whose file has been read.
+/// Expands a campaign whose file has been read. Also returns why points of its sample are invalid.
 pub(super) fn expand(
     path: &Path,
     text: &str,
     parsed: &Parsed,
-) -> Result<Vec<Configuration>, InputError> {
+) -> Result<(Vec<Configuration>, Vec<String>), InputError> {
     let folder = path.parent().unwrap_or(Path::new(""));
     let wrong = |problems| InputError::Wrong {
         file: path.display().to_string(),
@@ -52,6 +52,7 @@ pub(super) fn expand(
         .into_iter()
         .chain(parsed.axes.iter().map(Vec::len))
         .try_fold(1_usize, usize::checked_mul);
+    let combinations = parsed.points.as_ref().map(Vec::len).or(combinations);
     let combinations =
         combinations.filter(|count| *count <= COMBINATIONS_MAX).ok_or_else(|| {
             let message = format!("more than {COMBINATIONS_MAX} combinations");
@@ -92,18 +93,36 @@ pub(super) fn expand(
     if let Some(stack) = &parsed.file.stack {
         expander.stack = Some(StackSource::named_in(path, text, stack.get_ref())?);
     }
-    let mut configurations = Vec::new();
+    let (mut configurations, mut invalid) = (Vec::new(), Vec::new());
     for combination in 0..combinations {
         let chosen = expander.choose(combination);
         configurations.extend(expander.configure(chosen, configurations.len())?);
-        if expander.problems.len() >= PROBLEMS_MAX {
+        if parsed.points.is_some() {
+            invalid
+                .extend(expander.problems.drain(..).take(1).map(|problem| (combination, problem)));
+        } else if expander.problems.len() >= PROBLEMS_MAX {
             break;
         }
+    }
+
+    // If no point of a sample is valid, the mistake is in the file.
+    if configurations.is_empty() {
+        expander.problems.extend(invalid.drain(..).take(1).map(|(_, problem)| problem));
     }
     if expander.problems.is_empty() {
         expander.check(&configurations);
     }
-    if expander.problems.is_empty() { Ok(configurations) } else { Err(wrong(expander.problems)) }
+    if !expander.problems.is_empty() {
+        return Err(wrong(expander.problems));
+    }
+    let reason = |(point, problem): (usize, Problem)| {
+        let values = parsed.axes.iter().map(|axis| &axis[point]);
+        let blamed = values
+            .filter(|value| value.path == problem.path)
+            .map(|value| format!(" = {}", value.value.value));
+        format!("{}{}: {}", problem.path, String::from_iter(blamed), problem.message)
+    };
+    Ok((configurations, invalid.into_iter().map(reason).collect()))
 }
 
 /// The seed of a replicate. It depends on the campaign's seed, the scenario and the number of the
@@ -211,6 +230,10 @@ impl<'a> Expander<'a> {
         for axis in self.parsed.axes.iter().rev() {
             digits.push(rest % axis.len());
             rest /= axis.len();
+        }
+        // The axes of a sample move together.
+        if self.parsed.points.is_some() {
+            digits.fill(combination);
         }
         let variants = self.parsed.variants.len().max(1);
         let variant = self.parsed.variants.get(rest % variants);
@@ -358,7 +381,10 @@ impl<'a> Expander<'a> {
             stack,
             inputs,
         });
-        self.loaded_scenarios.insert(key, Arc::clone(&loaded));
+        // Each invalid point of a sample has its reason.
+        if loaded.inputs.is_some() || self.parsed.points.is_none() {
+            self.loaded_scenarios.insert(key, Arc::clone(&loaded));
+        }
         Ok(Some(loaded))
     }
 

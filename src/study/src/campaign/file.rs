@@ -10,11 +10,15 @@ use hms_scenario::Problem;
 use hms_stack::Configuration;
 use hms_trial::{Figure, ObjectiveKind};
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
+use serde::de::{MapAccess, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use super::sample::{self, Sample};
 use crate::expression::{Expression, Mistake};
+use crate::sensitivity::BLOCKS_MIN;
 
 /// Replicates if the file does not say: enough for an interval of useful width.
 const REPLICATES: u32 = 10;
@@ -78,10 +82,14 @@ pub(super) struct File {
     #[serde(default)]
     #[schemars(with = "BTreeMap<String, serde_json::Value>")]
     set: Settings,
-    /// Settings that vary independently: each path with the list of its values.
+    /// Settings that vary independently: each path with the list of its values. With `sample`, it may
+    /// have a range such as `{ low = "10ms", high = "2s", scale = "log" }`.
     #[serde(default)]
-    #[schemars(with = "BTreeMap<String, Vec<serde_json::Value>>")]
-    axes: BTreeMap<Spanned<String>, Spanned<Vec<Spanned<toml::Value>>>>,
+    #[schemars(with = "BTreeMap<String, serde_json::Value>")]
+    axes: BTreeMap<Spanned<String>, Spanned<Axis>>,
+    /// Draws points from the axes in place of the grid, and tells which settings matter.
+    #[schemars(with = "Option<Sample>")]
+    sample: Option<Spanned<Sample>>,
     /// Settings that vary together; every case is combined with every point of the axes.
     #[serde(default)]
     pub(super) case: Vec<Variant>,
@@ -95,6 +103,36 @@ pub(super) struct File {
     /// several loads, and `script.NAME` for the figures of a script.
     #[schemars(with = "Option<Vec<String>>")]
     objectives: Option<Spanned<Vec<Spanned<String>>>>,
+}
+
+/// The values of an axis.
+#[derive(Clone, Debug)]
+enum Axis {
+    List(Vec<Spanned<toml::Value>>),
+    Range(toml::Table),
+}
+
+/// An untagged enum would lose the places of the values.
+impl<'de> Deserialize<'de> for Axis {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Axis, D::Error> {
+        struct Either;
+        impl<'de> Visitor<'de> for Either {
+            type Value = Axis;
+
+            fn expecting(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                formatter.write_str("a list or a range")
+            }
+
+            fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Axis, A::Error> {
+                Vec::deserialize(SeqAccessDeserializer::new(list)).map(Axis::List)
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, table: A) -> Result<Axis, A::Error> {
+                toml::Table::deserialize(MapAccessDeserializer::new(table)).map(Axis::Range)
+            }
+        }
+        deserializer.deserialize_any(Either)
+    }
 }
 
 /// Settings that vary together.
@@ -152,8 +190,10 @@ pub(super) struct Parsed {
     pub(super) set: Vec<Assignment>,
     /// The name and the settings of each `[[case]]`.
     pub(super) variants: Vec<(String, Vec<Assignment>)>,
-    /// Each axis with its values; no axis is empty.
+    /// Each axis with its values; no axis is empty. In a sample, it has one for each point.
     pub(super) axes: Vec<Vec<Assignment>>,
+    /// The coordinates of the points of a sample.
+    pub(super) points: Option<Vec<Vec<f64>>>,
     pub(super) condition: Option<Located<Expression>>,
     /// Bytes of the condition's value in the file, and of what stands between its quotes if that is
     /// the condition, letter by letter.
@@ -193,13 +233,16 @@ pub(super) fn objectives_among(
     if reader.problems.is_empty() { Ok(objectives) } else { Err(reader.problems) }
 }
 
-/// The values of axes are lists. (Keys of the writer's choice are not part of the schema's walk.)
+/// The values of axes are lists or ranges. (Keys of the writer's choice are not part of the schema's walk.)
 fn check_axes(text: &str) -> Result<(), Vec<Problem>> {
     let root = DeTable::parse(text).expect("the shape has been checked");
     let axes =
         root.get_ref().get("axes").and_then(|axes| axes.get_ref().as_table()).into_iter().flatten();
     let problems: Vec<Problem> = axes
-        .filter(|(_, value)| !matches!(value.get_ref(), DeValue::Array(_)))
+        .filter(|(_, value)| match value.get_ref() {
+            DeValue::Table(range) => !range.contains_key("low") && !range.contains_key("high"),
+            other => !matches!(other, DeValue::Array(_)),
+        })
         .map(|(key, value)| {
             let name = key.get_ref();
             let problem = Problem::new(format!("axes.{name}"), "an axis is a list of values")
@@ -229,7 +272,8 @@ impl Reader<'_> {
         let scenarios = self.scenarios(&file);
         let set = self.settings(&file.set, "set");
         let variants = self.variants(&file);
-        let axes = self.axes(&file);
+        let points = self.points(&file);
+        let axes = self.axes(&file, points.as_deref());
         self.overlaps(&file);
         let condition_at = file.condition.as_ref().map(|condition| self.inside(condition));
         let condition = file.condition.as_ref().and_then(|condition| {
@@ -251,7 +295,7 @@ impl Reader<'_> {
                 &Vec::from_iter(hms_trial::DEFINITIONS.iter().map(Figure::from)),
             );
         }
-        Parsed { file, scenarios, set, variants, axes, condition, condition_at }
+        Parsed { file, scenarios, set, variants, axes, points, condition, condition_at }
     }
 
     fn scenarios(&mut self, file: &File) -> Vec<Located<String>> {
@@ -338,43 +382,90 @@ impl Reader<'_> {
         variants
     }
 
-    fn axes(&mut self, file: &File) -> Vec<Vec<Assignment>> {
+    /// The points of the sample, if there is one that can be drawn.
+    fn points(&mut self, file: &File) -> Option<Vec<Vec<f64>>> {
+        let (stated, settings) = (file.sample.as_ref()?, file.axes.len());
+        let (least, count) = (BLOCKS_MIN * (settings + 2), stated.get_ref().points as usize);
+        let problem = if !(1..=sample::SETTINGS_MAX).contains(&settings) {
+            Problem::new("sample", format!("a sample of {settings} settings"))
+                .expected(format!("1 to {} [axes]", sample::SETTINGS_MAX))
+        } else if !file.case.is_empty() || file.scenarios.is_some() {
+            Problem::new("sample", "a sample has one scenario and no cases")
+                .help("write a campaign for each")
+        } else if count < least {
+            let runs = least * file.replicates as usize;
+            Problem::new("sample.points", format!("{count} points are too few for {settings} settings"))
+                .help(format!(
+                    "set `points` to at least {least}, which takes {runs} runs; four times as many halve the intervals"
+                ))
+        } else {
+            return Some(stated.get_ref().points(settings, file.seed));
+        };
+        self.report(stated.span(), problem);
+        None
+    }
+
+    fn axes(&mut self, file: &File, points: Option<&[Vec<f64>]>) -> Vec<Vec<Assignment>> {
+        let mut stated = Vec::from_iter(&file.axes);
+        stated.shared_sort_by_key(|(path, _)| path.span().start);
+
         let mut axes = Vec::new();
-        for (path, values) in &file.axes {
+        for (position, (path, axis)) in stated.into_iter().enumerate() {
             let place = format!("axes.{}", path.get_ref());
             self.path(path, "axes");
-            if values.get_ref().is_empty() {
-                self.report(
-                    values.span(),
-                    Problem::new(&place, "an axis without values leaves nothing to run")
-                        .help("add a value, or remove the axis"),
-                );
-            }
-            for (position, value) in values.get_ref().iter().enumerate() {
-                let place = format!("{place}[{position}]");
-                self.value(value, &place);
-                if values.get_ref()[..position]
-                    .iter()
-                    .any(|earlier| earlier.get_ref() == value.get_ref())
-                {
-                    let problem = Problem::new(
-                        &place,
-                        format!("{} appears twice in this axis", value.get_ref()),
-                    );
-                    self.report(
-                        value.span(),
-                        problem.help("remove it; to repeat runs, raise `replicates`"),
-                    );
+            let shares = points.into_iter().flatten().map(|point| point[position]);
+            let values = match axis.get_ref() {
+                Axis::List(values) => {
+                    self.list(values, &place, axis.span());
+                    let pick = |share: f64| {
+                        values.get((share * values.len() as f64) as usize).or(values.last())
+                    };
+                    if points.is_some() {
+                        shares.filter_map(pick).cloned().collect()
+                    } else {
+                        values.clone()
+                    }
                 }
-            }
-            let assign = |value: &Spanned<toml::Value>| Assignment {
-                path: path.get_ref().clone(),
-                value: Located { value: value.get_ref().clone(), at: value.span() },
+                Axis::Range(table) => match sample::Range::read(table) {
+                    Ok(range) if file.sample.is_some() => {
+                        shares.map(|share| Spanned::new(axis.span(), range.at(share))).collect()
+                    }
+                    read => {
+                        let problem = match read {
+                            Err(cause) => Problem::new(place, cause).expected(sample::Range::FORM),
+                            Ok(_) => Problem::new(place, "only a sample can have a range").help(
+                                "add `sample = { points = 1000 }` above [axes], or list the values",
+                            ),
+                        };
+                        self.report(axis.span(), problem);
+                        Vec::new()
+                    }
+                },
             };
-            axes.push((path.span().start, values.get_ref().iter().map(assign).collect()));
+            let assign = |value: Spanned<toml::Value>| Assignment {
+                path: path.get_ref().clone(),
+                value: Located { at: value.span(), value: value.into_inner() },
+            };
+            axes.push(values.into_iter().map(assign).collect());
         }
-        axes.shared_sort_by_key(|(start, _): &(usize, Vec<Assignment>)| *start);
-        axes.into_iter().map(|(_, axis)| axis).collect()
+        axes
+    }
+
+    /// Checks the values of an axis.
+    fn list(&mut self, values: &[Spanned<toml::Value>], place: &str, at: Range<usize>) {
+        if values.is_empty() {
+            let problem = Problem::new(place, "an axis without values leaves nothing to run");
+            self.report(at, problem.help("add a value, or remove the axis"));
+        }
+        for (position, value) in values.iter().enumerate() {
+            let place = format!("{place}[{position}]");
+            self.value(value, &place);
+            if values[..position].iter().any(|earlier| earlier.get_ref() == value.get_ref()) {
+                let message = format!("{} appears twice in this axis", value.get_ref());
+                let help = "remove it; to repeat runs, raise `replicates`";
+                self.report(value.span(), Problem::new(&place, message).help(help));
+            }
+        }
     }
 
     /// A path that varies must not have a fixed value too.
@@ -407,7 +498,8 @@ impl Reader<'_> {
             Problem::new(format!("{place}.{name}"), format!("`{name}` is not a path of a setting"));
         let problem = if let Some(rest) = name.strip_prefix(STACK) {
             let known = tunables();
-            if known.contains(&rest) || rest.starts_with(hms_stack::script::PREFIX) {
+            let is_override = rest.split(['[', '.']).next() == Some("override");
+            if is_override || known.contains(&rest) || rest.starts_with(hms_stack::script::PREFIX) {
                 return;
             }
             let full: Vec<String> = known.iter().map(|known| format!("{STACK}{known}")).collect();

@@ -5,8 +5,8 @@ use std::path::Path;
 use hms_machine::sort::SharedSort;
 use serde::Deserialize;
 
-use super::Setting;
 use super::folder::{CAMPAIGN, LAUNCH, Launch, Launched, SweepError, read};
+use super::{Design, Setting};
 use crate::expression::Value;
 
 /// The design of a sweep.
@@ -18,6 +18,8 @@ pub struct Layout {
     pub objectives: Vec<String>,
     /// What differs between its configurations: scenario, variant, and the axes in the file's order.
     pub factors: Vec<Factor>,
+    /// The points of its sample; `None` for a grid.
+    pub design: Option<Design>,
 }
 
 /// Something that varies.
@@ -52,8 +54,9 @@ impl Layout {
         };
         let launch = Launch::parse(&read(&folder.join(LAUNCH))?)
             .map_err(|error| damaged(LAUNCH, error.to_string()))?;
-        let stated: Stated = toml::from_str(&read(&folder.join(CAMPAIGN))?)
-            .map_err(|error| damaged(CAMPAIGN, error.message().to_owned()))?;
+        let text = read(&folder.join(CAMPAIGN))?;
+        let stated: Stated =
+            toml::from_str(&text).map_err(|error| damaged(CAMPAIGN, error.message().to_owned()))?;
         let all = &launch.configurations;
         let of_names = |path: &str, name: fn(&Launched) -> String| Factor {
             path: path.to_owned(),
@@ -73,7 +76,13 @@ impl Layout {
         factors.retain(|factor| factor.labels.iter().any(|label| *label != factor.labels[0]));
         let objectives =
             stated.objectives.iter().map(|name| crate::objectives::column_of(name).to_owned());
-        Ok(Layout { replicates: launch.replicates, objectives: objectives.collect(), factors })
+        let design = Design::read(&text, all.len(), |at, path| all[at].settings.get(path).cloned());
+        Ok(Layout {
+            replicates: launch.replicates,
+            objectives: objectives.collect(),
+            factors,
+            design,
+        })
     }
 }
 

@@ -27,6 +27,7 @@ mod overview;
 mod reference;
 mod reuse;
 mod rows;
+mod sample;
 mod snapshot;
 mod sorter;
 mod spooled;
@@ -55,6 +56,7 @@ pub use overview::Overview;
 pub use reference::reference;
 pub use reference::rows as reference_rows;
 pub use rows::{End, Finished};
+pub use sample::Design;
 pub use snapshot::Snapshot;
 pub use stored::{StoredCampaign, StoredConfiguration, read_stored};
 pub use summary::{ConfigurationSummary, Summary};
@@ -81,6 +83,8 @@ pub struct Campaign {
     pub objectives: Vec<Figure>,
     /// What is compared, in order. Never empty.
     pub configurations: Vec<Configuration>,
+    /// Why points of its sample are invalid, and so are no configurations.
+    pub invalid: Vec<String>,
 }
 
 /// A combination of settings.
@@ -166,7 +170,7 @@ pub fn load(path: &Path) -> Result<Campaign, InputError> {
     let text = read(path)?;
     let parsed =
         file::parse(&text).map_err(InputError::wrong(&path.display().to_string(), &text))?;
-    let configurations = expansion::expand(path, &text, &parsed)?;
+    let (configurations, invalid) = expansion::expand(path, &text, &parsed)?;
     let stem = path.file_stem().map_or_else(|| "campaign".into(), |stem| stem.to_string_lossy());
     let objectives = file::objectives_among(&text, &parsed, &figures_of(&configurations))
         .map_err(InputError::wrong(&path.display().to_string(), &text))?;
@@ -178,6 +182,7 @@ pub fn load(path: &Path) -> Result<Campaign, InputError> {
         seed: Seed(parsed.file.seed),
         objectives,
         configurations,
+        invalid,
         text,
     })
 }
@@ -221,6 +226,13 @@ impl Campaign {
             self.configurations.iter().any(differs)
         };
         self.setting_paths().into_iter().filter(varies).collect()
+    }
+
+    /// The points of its sample; `None` for a grid.
+    pub fn design(&self) -> Option<Design> {
+        let value =
+            |at: usize, path: &str| Some(self.configurations[at].setting(path)?.value.to_string());
+        Design::read(&self.text, self.configurations.len(), value)
     }
 
     /// How many runs it has.

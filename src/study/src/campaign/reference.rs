@@ -10,7 +10,9 @@ pub fn reference() -> String {
     let mut text = rows(&schema);
     let variant = schema.pointer("/definitions/case").expect("the schema defines cases");
     let _ = write!(text, "\nA `[[case]]`:\n\n{}", rows(variant));
-    text
+    let sample = schema.pointer("/definitions/sample").expect("the schema defines samples");
+    let _ = write!(text, "\nA `sample`:\n\n{}", rows(sample));
+    text.replace("| `sample` | text |", "| `sample` | table |")
 }
 
 /// The rows of a Markdown table with the keys of a schema.
@@ -51,10 +53,7 @@ fn kind(about: &Value) -> String {
         },
         Some("number") => "number".to_owned(),
         Some("array") => format!("list of {}", items(about)),
-        Some("object") => match &about["additionalProperties"] {
-            value if value["type"] == "array" => "table of lists".to_owned(),
-            _ => "table".to_owned(),
-        },
+        Some("object") => "table".to_owned(),
         None if about["anyOf"][0]["type"] == "integer" => "whole number, also in quotes".to_owned(),
         _ => "text".to_owned(),
     }

@@ -37,7 +37,8 @@ pub enum End {
 }
 
 impl End {
-    pub(super) fn measured(outcome: &Outcome, scenario: &Scenario) -> End {
+    /// That of a trial that has run to its end.
+    pub fn measured(outcome: &Outcome, scenario: &Scenario) -> End {
         End::Measured {
             trace_hash: outcome.hash.to_string(),
             events: outcome.events,

@@ -57,6 +57,21 @@ impl Snapshot {
         };
         Ok(Snapshot { folder: folder.to_owned(), campaign, layout, ends, means, is_complete })
     }
+
+    /// The places of the runs whose stored id begins with `prefix`; of equal runs, the first. An
+    /// earlier release has given the same inputs other ids.
+    ///
+    /// # Errors
+    /// [`SweepError`] if its table of runs is damaged.
+    pub fn find(&self, prefix: &str) -> Result<Vec<usize>, SweepError> {
+        if !self.is_complete {
+            return Ok(self.campaign.find(prefix));
+        }
+        let mut seen = std::collections::BTreeSet::new();
+        let rows = read_rows(&self.folder.join(RUNS), HELP)?.into_iter().enumerate();
+        let found = rows.filter(|(_, (id, _))| id.starts_with(prefix) && seen.insert(id.clone()));
+        Ok(found.map(|(place, _)| place).collect())
+    }
 }
 
 fn damaged(path: PathBuf, problem: impl ToString) -> SweepError {
@@ -93,6 +108,7 @@ fn frozen_campaign(folder: &Path, layout: &Layout) -> Result<Campaign, SweepErro
         seed: Seed(launch.seed),
         objectives,
         configurations,
+        invalid: Vec::new(),
     })
 }
 

@@ -52,6 +52,13 @@ pub struct ConfigurationSummary {
 }
 
 impl Summary {
+    /// The pooled value of a figure in a configuration, unless one of its runs has failed or is missing.
+    pub fn mean(&self, configuration: usize, figure: &str) -> Option<f64> {
+        let found = Some(&self.configurations[configuration])
+            .filter(|found| found.failed + found.missing == 0)?;
+        Some(found.means[self.position(figure)]?.mean)
+    }
+
     /// Calculates the summary from the runs, in the order of the campaign; `None` stands for a
     /// missing run.
     pub(super) fn new(campaign: &Campaign, ends: &[Option<End>]) -> Summary {

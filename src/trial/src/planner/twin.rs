@@ -355,6 +355,7 @@ fn fault_at(at: Instant, kind: FaultKind, target: Target, length: Option<f64>) -
         start: Start::At(vec![at]),
         duration: length.and_then(|length| Distribution::constant(length).ok()),
         group: None,
+        since: None,
         until: None,
     }
 }

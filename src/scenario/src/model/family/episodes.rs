@@ -411,6 +411,7 @@ fn rule(
         kind,
         target,
         start: Start::At(vec![start]),
+        since: None,
         until: None,
         duration: length.map(constant),
         group: None,

@@ -23,6 +23,8 @@ pub struct Fault {
     pub target: Target,
     /// When.
     pub start: Start,
+    /// Under [`Start::Every`] the time to the first occurrence counts from here.
+    pub since: Option<Instant>,
     /// Under [`Start::Every`] no occurrence begins from here on.
     pub until: Option<Instant>,
     /// How long, ns; `None`: until the end of the run. A fault of zero length (agent crash, clock

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use hms_results::plots::{Chart, ChartCurve};
 use hms_results::{Columns, ResultsError};
-use hms_study::statistics::{CONFIDENCE, estimate};
+use hms_study::statistics::{CONFIDENCE, Friedman, estimate};
 
 use super::LEADERS;
 use crate::Objective;
@@ -28,10 +28,20 @@ pub fn charts(folder: &Path) -> Result<Vec<(String, Chart)>, ResultsError> {
     let objective = Objective::try_from(objective).map(|known| known.phrase()).unwrap_or_default();
     let repetitions = rows.numbers("repetition").pop().unwrap_or(0.0);
     let seeds = rows.seeds().unwrap_or(0.0);
+    let by_name = Vec::from_iter(
+        names.iter().map(|name| losses_after(&rows.with("algorithm", name), f64::INFINITY)),
+    );
+    let block = |at: usize| by_name.iter().map(|losses| losses.get(at).copied()).collect();
+    let blocks: Option<Vec<Vec<f64>>> = (0..repetitions as usize).map(block).collect();
+    let test = blocks.filter(|blocks| blocks.len() > 1 && names.len() > 1);
+    let test = test.map_or(String::new(), |blocks| {
+        format!("; Friedman's test: p = {:.4}", Friedman::of(&blocks).p)
+    });
+
     let mut convergence = Chart {
         title: "Convergence".to_owned(),
         subtitle: format!(
-            "The best candidate so far on {seeds} fresh seeds: means of {repetitions} searches, with their 95 % intervals"
+            "Means of {repetitions} searches on {seeds} fresh seeds, with 95 % intervals{test}"
         ),
         across: "Trials".to_owned(),
         up: format!("Loss: {objective} (baseline = 1)"),
@@ -39,7 +49,7 @@ pub fn charts(folder: &Path) -> Result<Vec<(String, Chart)>, ResultsError> {
     };
     let mut winners = Chart {
         title: "Winners".to_owned(),
-        subtitle: format!("The result of each search on the same {seeds} fresh seeds"),
+        subtitle: format!("The result of each search on the same {seeds} fresh seeds{test}"),
         across: "Algorithm".to_owned(),
         ticks: names.iter().map(|name| (*name).to_owned()).collect(),
         ..convergence.clone()

@@ -7,7 +7,8 @@ use hms_inputs::files::replace;
 use hms_results::markdown::plain;
 use hms_results::plots::{Format, Tone, draw_chart};
 
-use super::{Ranking, Searched, charts};
+use super::{Ranking, SEARCHES, Searched, charts};
+use crate::campaign::compared::slug;
 use crate::storage::tables::{FOR_IOHANALYZER, Frame, LEADERS};
 use crate::{EvolveError, REPORT, SearchPlan};
 
@@ -20,14 +21,19 @@ pub(super) fn write(
     replace(&folder.join(FOR_IOHANALYZER), for_iohanalyzer(plan, searches, ranking).as_bytes())?;
     leaders(plan, searches, ranking).write(folder, LEADERS, &[])?;
 
-    let mut report = format!("# {}\n\n{}\n\n", plain(&plan.name()), ranking.headline());
+    let mut report = format!("# {}\n\n{}\n\n", plain(&plan.name()), plain(&ranking.headline()));
     for (position, row) in ranking.table().iter().enumerate() {
-        let _ = writeln!(report, "| {} |", row.join(" | "));
+        let _ = writeln!(
+            report,
+            "| {} |",
+            Vec::from_iter(row.iter().map(|field| plain(field))).join(" | ")
+        );
         if position == 0 {
             let _ = writeln!(report, "{}|", "|---".repeat(row.len()));
         }
     }
     let _ = writeln!(report, "\n{}", ranking.notes().join(" "));
+    let _ = writeln!(report, "\nEach search has its own folder in [{SEARCHES}]({SEARCHES}).");
     for (name, chart) in charts(folder)? {
         replace(
             &folder.join(format!("{name}.svg")),
@@ -82,6 +88,7 @@ fn for_iohanalyzer(plan: &SearchPlan, searches: &[Searched], ranking: &Ranking) 
         let mut steps = BTreeSet::from_iter(all.map(|(leader, _)| leader.trials.max(1)));
         steps.insert(ranking.trials);
         for search @ Searched { algorithm, repetition, .. } in of_algorithm {
+            let algorithm = slug(algorithm);
             for trials in &steps {
                 // It takes the least value so far, which on the fresh seeds would be a choice by them.
                 let loss = search.after(*trials).0.loss;

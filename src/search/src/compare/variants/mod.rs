@@ -1,6 +1,6 @@
-//! Which algorithm is best on a campaign?
+//! Which method is best on a campaign?
 //!
-//! As in the [benchmark](crate::compare::benchmark), each gets the same genes, limits and trials, and in one
+//! As in the [benchmark](super::benchmark), each gets the same genes, limits and trials, and in one
 //! repetition the same search seeds. Every candidate that has led a search is then judged on fresh
 //! seeds, which all searches have in common.
 
@@ -8,26 +8,28 @@ mod charts;
 mod files;
 mod ranking;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use hms_study::outcomes::Table;
 
 pub use self::charts::charts;
 pub use self::ranking::{Ranked, Ranking};
 use super::{Harness, Judgement};
-use crate::campaign::compared::Compared;
+use crate::campaign::compared::{Compared, slug};
 use crate::plan::conditions::Condition;
-use crate::plan::method::Stage;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::objective::baseline_figures;
-use crate::rating::trials::{BASELINE, Trials};
+use crate::rating::trials::BASELINE;
 use crate::stages::evolve::course::Leader;
-use crate::stages::{Run, Surroundings};
 pub use crate::storage::tables::LEADERS;
 
-/// One search of one algorithm.
+/// The folder that has those of the single searches.
+pub const SEARCHES: &str = "searches";
+
+/// One search of one variant.
 struct Searched {
     algorithm: String,
+    folder: PathBuf,
     /// From 1.
     repetition: u32,
     /// Those of its generations that have ended within the budget.
@@ -49,13 +51,14 @@ pub fn is_in(folder: &Path) -> bool {
     folder.join(LEADERS).is_file()
 }
 
-/// Runs all searches of a comparison, and writes its files. `count` is called after each search.
+/// Runs all searches of a comparison, and writes its files. `search` runs a plan in a folder,
+/// and returns its leaders.
 pub(crate) fn compare(
     plan: &SearchPlan,
     compared: &Compared,
     table: &Table<'_>,
     folder: &Path,
-    count: &dyn Fn(),
+    search: impl Fn(&SearchPlan, &Path) -> Result<Vec<Leader>, SearchError>,
 ) -> Result<Ranking, SearchError> {
     let seeds = plan.seeds.fresh(plan.seed, plan.settings.held_out as usize);
     let mut harness = Harness::new(plan, table, &seeds)?;
@@ -63,25 +66,13 @@ pub(crate) fn compare(
     baseline_figures(&harness.trials, &seeds)?;
 
     let mut searches = Vec::new();
-    for algorithm in &compared.algorithms {
+    for variant in &compared.variants {
         for repetition in 1..=compared.repetitions {
-            let mut settings = plan.settings.clone();
-            (settings.algorithm, settings.generations) = (*algorithm, u64::MAX);
-            settings.master_seed = plan.seed.derive("repetition", u64::from(repetition));
-            let rival = plan.rival(0, settings, plan.space.clone(), plan.objectives())?;
-            let mut run =
-                Run::begin(Trials::new(&rival, table), 0, Surroundings::quiet(&|_| Ok(())))?;
-            run.perform(&[Stage::Evolve])?;
-
-            let (trials_used, leaders) =
-                judge(&mut harness, run.course.leaders(), compared.trials)?;
-            searches.push(Searched {
-                algorithm: algorithm.key(),
-                repetition,
-                trials_used,
-                leaders,
-            });
-            count();
+            let algorithm = variant.label();
+            let folder = folder.join(SEARCHES).join(format!("{}-{repetition}", slug(&algorithm)));
+            let found = search(&plan.repetition(variant, repetition)?, &folder)?;
+            let (trials_used, leaders) = judge(&mut harness, found, compared.trials)?;
+            searches.push(Searched { algorithm, folder, repetition, trials_used, leaders });
         }
     }
 

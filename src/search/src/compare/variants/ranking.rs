@@ -40,6 +40,8 @@ pub struct Ranking {
 pub struct Ranked {
     /// Its name.
     pub algorithm: String,
+    /// The folders of its searches.
+    pub searches: Vec<PathBuf>,
     /// Over the repetitions; 1 is the best.
     pub mean_rank: f64,
     /// The mean of their objective.
@@ -75,7 +77,8 @@ impl Ranking {
             let of_algorithm = &searches[position * repetitions..][..repetitions];
             let trials: u64 = of_algorithm.iter().map(|search| search.trials_used).sum();
             algorithms.push(Ranked {
-                algorithm: compared.algorithms[position].key(),
+                algorithm: compared.variants[position].label(),
+                searches: of_algorithm.iter().map(|search| search.folder.clone()).collect(),
                 mean_rank: test.mean_ranks[position],
                 value: objective.value(sum / repetitions as f64),
                 losses: winners.iter().map(|winner| winner.loss).collect(),

@@ -1,5 +1,5 @@
-//! Adaptive operator rates, islands and changing conditions: a chart and a sentence for each one
-//! that a search has used.
+//! Diversity, the success and the rates of operators, islands and changing conditions: a chart and a
+//! sentence for each one that a search has.
 
 use hms_results::plots::{Chart, ChartCurve, CurveRole};
 use hms_study::units::percent;
@@ -7,13 +7,10 @@ use hms_study::units::percent;
 use super::rows::Rows;
 use super::{YOURS, axis_name};
 use crate::goals::objective::Objective;
-use crate::stages::evolve::algorithm::OPERATORS;
+use crate::stages::evolve::variation::label;
 
 /// The names of their files.
-pub(super) const NAMES: [&str; 3] = ["operators", "islands", "conditions"];
-/// What each of the [`OPERATORS`] does.
-const OPERATOR_LABELS: [&str; OPERATORS.len()] =
-    ["simulated binary crossover", "uniform crossover", "heavy-tailed mutation", "small mutation"];
+pub(super) const NAMES: [&str; 5] = ["diversity", "success", "operators", "islands", "conditions"];
 
 #[derive(Clone, Debug)]
 pub(crate) struct Mechanism {
@@ -25,7 +22,13 @@ pub(crate) struct Mechanism {
 
 pub(super) fn all(objectives: &[Objective], generations: &Rows<'_>) -> Vec<Mechanism> {
     let conditions = objectives.first().and_then(|objective| conditions(objective, generations));
-    let found = NAMES.into_iter().zip([operators(generations), islands(generations), conditions]);
+    let found = NAMES.into_iter().zip([
+        diversity(generations),
+        success(generations),
+        operators(generations),
+        islands(generations),
+        conditions,
+    ]);
     let mechanisms = found.filter_map(|(name, found)| {
         let (finding, chart) = found?;
         Some(Mechanism { name, finding, chart: Chart { across: "Generation".to_owned(), ..chart } })
@@ -39,20 +42,53 @@ fn line(name: &str, values: &[f64], factor: f64) -> ChartCurve {
         values.iter().enumerate().map(|(generation, value)| [generation as f64, factor * value]);
     ChartCurve {
         name: name.to_owned(),
-        points: points.collect(),
+        points: points.filter(|[_, value]| value.is_finite()).collect(),
         marked: true,
         ..ChartCurve::default()
     }
 }
 
-fn operators(generations: &Rows<'_>) -> Option<(String, Chart)> {
-    let mut curves = Vec::new();
-    let mut last_rates = Vec::new();
-    for (name, label) in OPERATORS.iter().zip(OPERATOR_LABELS) {
-        let rates = generations.numbers(&format!("rate_{name}"));
-        last_rates.push(format!("{label} {}", percent(*rates.last()?)));
-        curves.push(line(label, &rates, 100.0));
+fn diversity(generations: &Rows<'_>) -> Option<(String, Chart)> {
+    let values = generations.numbers("diversity");
+    let finding = format!(
+        "In the end, two members differed in {} of their changes.",
+        percent(*values.last()?)
+    );
+    let chart = Chart {
+        title: "Diversity".to_owned(),
+        subtitle: "The share of their changes in which two members differ, on average".to_owned(),
+        up: "Diversity (%)".to_owned(),
+        curves: vec![line("population", &values, 100.0)],
+        ..Chart::default()
+    };
+    Some((finding, chart))
+}
+
+/// A line for each operator from the columns with a prefix, and their last values in words.
+fn by_operator(generations: &Rows<'_>, prefix: &str) -> Option<(Vec<ChartCurve>, String)> {
+    let (mut curves, mut last) = (Vec::new(), Vec::new());
+    for (name, values) in generations.all_with(prefix) {
+        let Some(value) = values.last().filter(|value| value.is_finite()) else { continue };
+        last.push(format!("{} {}", label(name), percent(*value)));
+        curves.push(line(label(name), &values, 100.0));
     }
+    (!curves.is_empty()).then(|| (curves, last.join(", ")))
+}
+
+fn success(generations: &Rows<'_>) -> Option<(String, Chart)> {
+    let (curves, last) = by_operator(generations, "success_")?;
+    let chart = Chart {
+        title: "Success of the operators".to_owned(),
+        subtitle: "The share of its candidates so far that got among the six best".to_owned(),
+        up: "Success (%)".to_owned(),
+        curves,
+        ..Chart::default()
+    };
+    Some((format!("The operators' rates of success were: {last}."), chart))
+}
+
+fn operators(generations: &Rows<'_>) -> Option<(String, Chart)> {
+    let (curves, last) = by_operator(generations, "rate_")?;
     let chart = Chart {
         title: "Operator rates".to_owned(),
         subtitle: "An operator whose children succeed is chosen more often".to_owned(),
@@ -60,7 +96,7 @@ fn operators(generations: &Rows<'_>) -> Option<(String, Chart)> {
         curves,
         ..Chart::default()
     };
-    Some((format!("The adaptive operator rates ended at: {}.", last_rates.join(", ")), chart))
+    Some((format!("The adaptive operator rates ended at: {last}."), chart))
 }
 
 fn islands(generations: &Rows<'_>) -> Option<(String, Chart)> {

@@ -32,6 +32,12 @@ impl<'a> Rows<'a> {
         self.rows.iter().filter_map(|row| numbers.get(*row).copied()).collect()
     }
 
+    /// The columns of numbers whose names have a prefix, each by the rest of its name.
+    pub(crate) fn all_with(&self, prefix: &str) -> Vec<(&'a str, Vec<f64>)> {
+        let names = self.table.numbers.iter().map(|(name, _)| name.as_str());
+        names.filter_map(|name| Some((name.strip_prefix(prefix)?, self.numbers(name)))).collect()
+    }
+
     /// A column of an objective, as a chart shows it.
     pub(crate) fn scaled(&self, column: &str, objective: &Objective) -> Vec<f64> {
         self.numbers(column).into_iter().map(|value| objective.axis().0 * value).collect()

@@ -20,6 +20,7 @@ use self::sentences::KEEP;
 use self::study::Study;
 use super::attack::{StressFinding, StressTest};
 use super::evolve::SearchEnd;
+use super::evolve::course::Leader;
 use super::explain::curves::OnSearchSeeds;
 use super::explain::held_back::HeldBack;
 use super::front::Point;
@@ -99,6 +100,8 @@ pub struct SearchResult {
     pub effort: Effort,
     /// The trials that this process ran; the others were in the folder.
     pub trials_run: u64,
+    /// The best candidate after each generation.
+    pub(crate) leaders: Vec<Leader>,
     /// The comparison with further stacks, which a campaign and an analysis have.
     pub study: Option<Study>,
 }

@@ -1,9 +1,5 @@
 //! The engine's algorithms for vectors, as one type.
-//!
-//! The genetic algorithms choose adaptively among four ways of making children, and mutate each
-//! coordinate by the operator of its kind.
 
-use hms_evolve::Rng;
 use hms_evolve::algorithms::{
     Algorithm, Archipelago, Asked, CoordinateSearch, CovarianceAdaptation, Decomposition,
     DeterministicCrowding, Evolution, EvolutionStrategy, LatinHypercube, Migration, Origin, Pacing,
@@ -11,59 +7,37 @@ use hms_evolve::algorithms::{
     SuccessHistory, standard,
 };
 use hms_evolve::genome::Record;
-use hms_evolve::operators::crossover::{SimulatedBinary, Uniform};
-use hms_evolve::operators::selection::{Tournament, UniformSelection};
-use hms_evolve::operators::{Adaptive, Changes, Credit, Crossover, Pipeline, RecordMutation};
+use hms_evolve::operators::selection::Tournament;
 use hms_evolve::scores::Measured;
 use hms_evolve::survival::directions::spread;
-use hms_evolve::survival::{Elitist, Generational, HypervolumeFronts, ReferenceDirections};
+use hms_evolve::survival::{
+    Elitist, Generational, HypervolumeFronts, LeastContributor, ReferenceDirections, Strength,
+    Survival,
+};
 use hms_machine::Seed;
 
+use super::variation::{Selector, Tradition, Variation};
 use crate::campaign::file::AlgorithmName;
+use crate::campaign::operators::{Operators, Selection};
 
-/// Ways of mixing two configurations.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Mixing {
-    /// Coordinates near those of the parents.
-    Near(SimulatedBinary),
-    /// Genes of the one or the other.
-    Exchange(Uniform),
-}
-
-impl Crossover<Record> for Mixing {
-    fn cross(
-        &mut self,
-        space: &Record,
-        first: &mut Vec<f64>,
-        second: &mut Vec<f64>,
-        rng: &mut Rng,
-    ) {
-        match self {
-            Mixing::Near(inner) => inner.cross(space, first, second, rng),
-            Mixing::Exchange(inner) => inner.cross(space, first, second, rng),
-        }
-    }
-}
-
-/// Names of the operators, in the order of the numbers in the history.
-pub(crate) const OPERATORS: [&str; 4] = ["near", "exchange", "mutation", "step"];
-
-type Variation = Adaptive<Pipeline<Mixing, RecordMutation>>;
+/// A genetic algorithm with a rule of survival.
+type Genetic<Rule> = Box<Evolution<Record, Variation, Selector, Rule>>;
 
 /// An algorithm over configurations.
 #[derive(Clone, Debug)]
 pub(crate) enum Member {
-    /// NSGA-II with removal of least hypervolume contributors, for mixed genomes.
-    Fronts(Box<Evolution<Record, Variation, Tournament, HypervolumeFronts>>),
-    /// NSGA-III for mixed genomes.
-    Directions(Box<Evolution<Record, Variation, Tournament, ReferenceDirections>>),
-    /// The generational genetic algorithm for mixed genomes.
-    Generational(Box<Evolution<Record, Variation, Tournament, Generational>>),
-    /// The steady-state one.
-    Steady(Box<Evolution<Record, Variation, UniformSelection, Elitist>>),
-    /// Deterministic crowding for mixed genomes.
+    /// NSGA-II with removal of least hypervolume contributors.
+    Fronts(Genetic<HypervolumeFronts>),
+    /// NSGA-III.
+    Directions(Genetic<ReferenceDirections>),
+    /// SMS-EMOA.
+    Contributors(Genetic<LeastContributor>),
+    /// SPEA2.
+    Strength(Genetic<Strength>),
+    Generational(Genetic<Generational>),
+    Steady(Genetic<Elitist>),
     Crowding(Box<DeterministicCrowding<Record, Variation>>),
-    /// One of those for boxes of numbers.
+    /// One whose operators are fixed.
     Real(Box<RealAlgorithm<Record>>),
 }
 
@@ -83,6 +57,8 @@ macro_rules! each_member {
         match $self {
             Member::Fronts($inner) => $body,
             Member::Directions($inner) => $body,
+            Member::Contributors($inner) => $body,
+            Member::Strength($inner) => $body,
             Member::Generational($inner) => $body,
             Member::Steady($inner) => $body,
             Member::Crowding($inner) => $body,
@@ -147,25 +123,25 @@ algorithm!(SearchAlgorithm, each_algorithm);
 /// What an algorithm has learned so far.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Learned {
-    /// How often it chooses each of the [`OPERATORS`], as a mean over its populations; `None` if it
-    /// has others.
-    pub(crate) rates: Option<[f64; OPERATORS.len()]>,
+    /// The operators whose rates adapt, and how often it chooses each, as a mean over its populations.
+    pub(crate) rates: Vec<(&'static str, f64)>,
     /// For each island, the highest score in the first objective that a member was told.
     pub(crate) islands: Vec<Option<f64>>,
     pub(crate) migrations: u64,
 }
 
 impl Member {
-    fn rates(&self) -> Option<&[f64]> {
-        let variation = match self {
+    fn variation(&self) -> Option<&Variation> {
+        Some(match self {
             Member::Fronts(inner) => inner.variation(),
             Member::Directions(inner) => inner.variation(),
+            Member::Contributors(inner) => inner.variation(),
+            Member::Strength(inner) => inner.variation(),
             Member::Generational(inner) => inner.variation(),
             Member::Steady(inner) => inner.variation(),
             Member::Crowding(inner) => inner.variation(),
             Member::Real(_) => return None,
-        };
-        Some(variation.shares())
+        })
     }
 
     fn best_score(&self) -> Option<f64> {
@@ -187,11 +163,12 @@ impl SearchAlgorithm {
                 all.islands().iter().collect()
             }
         };
-        let rates = Vec::from_iter(members.into_iter().filter_map(Member::rates));
-        let mean = |operator: usize| {
-            rates.iter().map(|all| all[operator]).sum::<f64>() / rates.len() as f64
-        };
-        learned.rates = (!rates.is_empty()).then(|| std::array::from_fn(mean));
+        let mut adaptive = Vec::from_iter(members.into_iter().filter_map(Member::variation));
+        adaptive.retain(|variation| !variation.rates().is_empty());
+        for (at, name) in adaptive.first().iter().flat_map(|first| &first.names).enumerate() {
+            let sum: f64 = adaptive.iter().map(|variation| variation.rates()[at]).sum();
+            learned.rates.push((name, sum / adaptive.len() as f64));
+        }
         learned
     }
 }
@@ -200,6 +177,7 @@ impl SearchAlgorithm {
 pub(crate) struct Design<'a> {
     pub(crate) record: &'a Record,
     pub(crate) algorithm: AlgorithmName,
+    pub(crate) operators: Operators,
     pub(crate) objectives: usize,
     pub(crate) population: usize,
     /// Evaluations planned.
@@ -260,61 +238,45 @@ fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed
     let pacing = Pacing::Steady { outstanding_max: design.window };
     let settings = Settings { pacing, ..standard::generational(population, objectives) };
     let real = |algorithm| Member::Real(Box::new(algorithm));
+    let single = Settings { brood: 1, ..settings };
+    let parts = |tradition| Parts {
+        space: design.record.clone(),
+        variation: Variation::new(design.operators, tradition, design.record.genes().len()),
+        selector: Selector(design.operators.selection, Tournament { size: 2 }),
+        seed,
+    };
+    let (usual, classic) = (parts(Tradition::Adaptive), parts(Tradition::Classic));
     match algorithm {
-        AlgorithmName::Default if objectives > 2 => directions(space, settings, seed),
-        AlgorithmName::NsgaThree => directions(space, settings, seed),
+        AlgorithmName::Default if objectives > 2 => directions(usual, settings),
+        AlgorithmName::NsgaThree => directions(usual, settings),
         // A member of a portfolio is never one itself.
         AlgorithmName::Guided
         | AlgorithmName::Default
         | AlgorithmName::NsgaTwo
         | AlgorithmName::Portfolio => {
-            let variation = variation();
-            let survival = HypervolumeFronts::default();
-            Member::Fronts(Box::new(Evolution::new(
-                space,
-                variation,
-                Tournament { size: 2 },
-                survival,
-                settings,
-                seed,
-            )))
+            Member::Fronts(usual.with(HypervolumeFronts::default(), settings))
         }
         AlgorithmName::Generational => {
             // A brood replaces the whole population except the best.
-            let settings = Settings {
-                brood: population.saturating_sub(1).max(1),
-                pacing: Pacing::Generational,
-                ..settings
-            };
-            let variation = variation();
-            let survival = Generational { elite: 1 };
-            Member::Generational(Box::new(Evolution::new(
-                space,
-                variation,
-                Tournament { size: 2 },
-                survival,
-                settings,
-                seed,
-            )))
+            let brood = population.saturating_sub(1).max(1);
+            let settings = Settings { brood, pacing: Pacing::Generational, ..settings };
+            Member::Generational(usual.with(Generational { elite: 1 }, settings))
         }
         AlgorithmName::SteadyState => {
-            let settings = Settings { brood: 1, ..settings };
-            let variation = variation();
-            Member::Steady(Box::new(Evolution::new(
-                space,
-                variation,
-                UniformSelection,
-                Elitist,
-                settings,
-                seed,
-            )))
+            let selector =
+                Selector(usual.selector.0.or(Some(Selection::Uniform)), usual.selector.1);
+            Member::Steady(Parts { selector, ..usual }.with(Elitist, single))
         }
-        AlgorithmName::Crowding => {
-            let variation = variation();
-            Member::Crowding(Box::new(DeterministicCrowding::new(
-                space, variation, population, seed,
-            )))
+        AlgorithmName::Crowding => Member::Crowding(Box::new(DeterministicCrowding::new(
+            space,
+            usual.variation,
+            population,
+            seed,
+        ))),
+        AlgorithmName::SmsEmoa => {
+            Member::Contributors(classic.with(LeastContributor::default(), single))
         }
+        AlgorithmName::SpeaTwo => Member::Strength(classic.with(Strength, settings)),
         AlgorithmName::StrategyPlus => real(strategy(space, population, true, seed)),
         AlgorithmName::StrategyComma => real(strategy(space, population, false, seed)),
         AlgorithmName::MoeaD => real(decomposition(space, population, objectives, seed)),
@@ -323,12 +285,6 @@ fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed
         }
         AlgorithmName::Sobol => {
             real(RealAlgorithm::Sobol(Sobol::new(space, population, objectives, seed)))
-        }
-        AlgorithmName::SmsEmoa => {
-            real(RealAlgorithm::SmsEmoa(standard::sms_emoa(space, settings, seed)))
-        }
-        AlgorithmName::SpeaTwo => {
-            real(RealAlgorithm::SpeaTwo(standard::spea2(space, settings, seed)))
         }
         AlgorithmName::Shade => real(RealAlgorithm::SuccessHistory(SuccessHistory::new(
             space,
@@ -350,17 +306,25 @@ fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed
     }
 }
 
-fn directions(space: Record, settings: Settings, seed: Seed) -> Member {
-    let variation = variation();
+/// What all genetic algorithms are made of.
+struct Parts {
+    space: Record,
+    variation: Variation,
+    selector: Selector,
+    seed: Seed,
+}
+
+impl Parts {
+    fn with<Rule: Survival>(self, survival: Rule, settings: Settings) -> Genetic<Rule> {
+        let Parts { space, variation, selector, seed } = self;
+        Box::new(Evolution::new(space, variation, selector, survival, settings, seed))
+    }
+}
+
+fn directions(parts: Parts, settings: Settings) -> Member {
     let directions = ReferenceDirections::new(spread(settings.objectives, settings.population));
-    Member::Directions(Box::new(Evolution::new(
-        space,
-        variation,
-        standard::LONELIEST,
-        directions,
-        settings,
-        seed,
-    )))
+    let selector = Selector(parts.selector.0, standard::LONELIEST);
+    Member::Directions(Parts { selector, ..parts }.with(directions, settings))
 }
 
 /// Seven children for each parent, as is usual (Schwefel 1981, §5; Bäck 1996, §2.1.6).
@@ -394,21 +358,6 @@ fn decomposition(
     )
 }
 
-fn variation() -> Variation {
-    // One in five of the steps is a fresh draw.
-    let mutation = RecordMutation { changes: Changes::Mean(2.0), eta: 10.0, redraw: 0.2 };
-    let leap = RecordMutation { changes: Changes::PowerLaw(1.5), ..mutation };
-    let pipeline =
-        |crossover_rate, crossover, mutation| Pipeline { crossover_rate, crossover, mutation };
-    let variations = vec![
-        pipeline(1.0, Mixing::Near(SimulatedBinary::new(10.0)), mutation),
-        pipeline(1.0, Mixing::Exchange(Uniform), mutation),
-        pipeline(0.0, Mixing::Exchange(Uniform), leap),
-        pipeline(0.0, Mixing::Exchange(Uniform), mutation),
-    ];
-    Adaptive::new(variations, Credit::ProbabilityMatching)
-}
-
 /// The name of the operator that made a candidate; for a portfolio or islands with the number of
 /// the member, such as `member-0 near`.
 pub(crate) fn operator_name(algorithm: &SearchAlgorithm, origin: &Origin) -> String {
@@ -428,19 +377,9 @@ pub(crate) fn operator_name(algorithm: &SearchAlgorithm, origin: &Origin) -> Str
 
 fn member_operator(member: &Member, origin: &Origin) -> String {
     let number = usize::from(origin.applied.operator);
-    match member {
-        Member::Real(_) => format!("operator-{number}"),
-        Member::Fronts(_)
-        | Member::Directions(_)
-        | Member::Generational(_)
-        | Member::Steady(_)
-        | Member::Crowding(_) => {
-            if origin.parents.iter().all(Option::is_none) {
-                return "founder".to_owned();
-            }
-            OPERATORS
-                .get(number)
-                .map_or_else(|| format!("operator-{number}"), |name| (*name).to_owned())
-        }
+    match member.variation() {
+        None => format!("operator-{number}"),
+        Some(_) if origin.parents.iter().all(Option::is_none) => "founder".to_owned(),
+        Some(variation) => variation.names[number].to_owned(),
     }
 }

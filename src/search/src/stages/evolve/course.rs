@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_evolve::genome::ChangeLists;
+use hms_evolve::indicators::diversity;
 use hms_evolve::run::Evaluation;
 
 use super::algorithm::Learned;
@@ -65,6 +67,8 @@ pub(crate) struct Step {
     pub(crate) members: Vec<Member>,
     /// The highest loss of a leader, as a share of the baseline's.
     pub(super) loss: f64,
+    /// The mean distance of two members of the algorithm's population.
+    pub(crate) diversity: f64,
     pub(crate) learned: Learned,
 }
 
@@ -118,7 +122,17 @@ impl Search<'_> {
                 .collect(),
         };
 
+        let members = self.members(trials);
+        let population = match &self.strategy {
+            Strategy::Dense(dense) => dense.members(),
+            Strategy::Genetic(_) => members.iter().map(|member| member.changes.clone()).collect(),
+        };
+        let values = self.space.genes.iter().map(|gene| gene.values.len()).collect();
+        let lists =
+            ChangeLists::new(values, self.space.genes.len()).expect("the genes have values");
+
         self.steps.push(Step {
+            diversity: diversity(&lists, &population),
             phase: trials.phase,
             trials: self.trials_used(trials),
             saved: self.saved,
@@ -129,7 +143,7 @@ impl Search<'_> {
             preset: self.preset.clone(),
             leader: self.trade_offs[0].leader.clone(),
             gain: self.population[0].gain,
-            members: self.members(trials),
+            members,
             loss: figures.iter().map(|of_leader| self.scoring.loss(of_leader)).fold(0.0, f64::max),
             learned: match &self.strategy {
                 Strategy::Dense(dense) => dense.algorithm.learned(),

@@ -56,6 +56,12 @@ impl Axis {
     }
 }
 
+/// The changes that a vector stands for. They need not be valid together.
+fn wanted(axes: &[Axis], vector: &[f64]) -> Changes {
+    let coordinates = axes.iter().zip(vector).enumerate();
+    coordinates.filter_map(|(gene, (axis, at))| Some((gene, axis.value_at(*at)?))).collect()
+}
+
 /// One of the engine's algorithms for vectors.
 pub(super) struct Dense<'a> {
     pub(super) algorithm: SearchAlgorithm,
@@ -79,6 +85,7 @@ impl<'a> Dense<'a> {
         let algorithm = design(&Design {
             record: &record,
             algorithm: settings.algorithm,
+            operators: settings.operators,
             objectives,
             population: settings.population,
             evaluations: plan.search_trials.div_ceil(TRIALS_PER_CANDIDATE),
@@ -127,11 +134,14 @@ impl<'a> Dense<'a> {
         let id = asked.id;
         let origin = asked.origin;
 
-        let coordinates = self.axes.iter().zip(asked.genome).enumerate();
-        let wanted = coordinates
-            .filter_map(|(gene, (axis, coordinate))| Some((gene, axis.value_at(*coordinate)?)));
-        let changes = self.space.valid_part(&wanted.collect());
+        let changes = self.space.valid_part(&wanted(&self.axes, asked.genome));
         Some((id, changes, origin, operator_name(&self.algorithm, &origin)))
+    }
+
+    /// The members of its population.
+    pub(super) fn members(&self) -> Vec<Changes> {
+        let population = self.algorithm.population();
+        population.genomes.iter().map(|vector| wanted(&self.axes, vector)).collect()
     }
 
     /// Reports the losses of a candidate, which the history has at this position.

@@ -23,6 +23,7 @@ mod remedies;
 pub(crate) mod repair;
 mod steps;
 mod trade_offs;
+pub(crate) mod variation;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +31,7 @@ use course::{Course, Step};
 use dense::Dense;
 use donors::Donors;
 use hms_evolve::Rng;
-use hms_evolve::algorithms::mixing::{OptimalMixing, POPULATION};
+use hms_evolve::algorithms::mixing::{OptimalMixing, POPULATION, Parents};
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
 use hms_scenario::model::EpisodeKind;
@@ -41,6 +42,7 @@ use trade_offs::TradeOff;
 use self::blame::Blame;
 use self::remedies::SystemRemedies;
 use self::repair::{Hurdle, Mending};
+use crate::campaign::operators::{Crossover, Selection};
 use crate::genes::rules::Rule;
 use crate::genes::space::{Changes, Space};
 use crate::plan::SearchPlan;
@@ -163,14 +165,7 @@ impl<'a> Search<'a> {
         let calm = trials.readings(BASELINE, Condition::NoFaults).pop();
         let remedies = SystemRemedies::new(space, calm);
         let strategy = if settings.is_guided() {
-            let mutants = settings.population;
-            let crossovers = if plan.method.has(Part::Crossover) { mutants } else { 0 };
-            Strategy::Genetic(Box::new(OptimalMixing::new(
-                remedies.clone(),
-                mutants,
-                crossovers,
-                rng,
-            )))
+            Strategy::Genetic(Box::new(guided(plan, remedies.clone(), rng)))
         } else {
             Strategy::Dense(Box::new(Dense::new(plan, objectives, rng)))
         };
@@ -603,6 +598,25 @@ impl<'a> Search<'a> {
         }
         self.blamed = Some(leader.clone());
     }
+}
+
+/// The default algorithm, with the operators of a plan.
+fn guided<'a>(
+    plan: &SearchPlan,
+    remedies: SystemRemedies<'a>,
+    rng: Rng,
+) -> OptimalMixing<SystemRemedies<'a>> {
+    let (operators, mutants) = (plan.settings.operators, plan.settings.population);
+    let crosses = plan.method.has(Part::Crossover) && operators.crossover != Some(Crossover::None);
+    let rate = if crosses { operators.crossover_rate.unwrap_or(1.0) } else { 0.0 };
+    let parents = match operators.selection {
+        Some(Selection::Tournament) => Parents::Tournament(2),
+        Some(Selection::Uniform) => Parents::Tournament(1),
+        _ => Parents::Leader,
+    };
+    let remedies = remedies.mutating(operators.mutation);
+    OptimalMixing::new(remedies, mutants, (rate * mutants as f64).ceil() as usize, rng)
+        .selecting(parents)
 }
 
 /// Some changes together, without each one, and each one alone.

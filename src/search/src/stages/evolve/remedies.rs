@@ -12,6 +12,7 @@ use hms_stack::Value;
 use hms_study::outcomes::Reading;
 
 use super::blame::Blame;
+use crate::campaign::operators::Mutation;
 use crate::genes::dial::Dial;
 use crate::genes::rules::tail_of_responses;
 use crate::genes::space::{Changes, Gene, Space};
@@ -41,6 +42,8 @@ pub(crate) struct SystemRemedies<'a> {
     relevance: Vec<f64>,
     /// For each remedy, its mutations in a row that have changed no run.
     idle: Vec<u32>,
+    /// Whether the causes of failures and the weights of the settings direct the mutations.
+    is_directed: bool,
 }
 
 impl<'a> SystemRemedies<'a> {
@@ -61,6 +64,7 @@ impl<'a> SystemRemedies<'a> {
         let position = |gene: &Gene| by_name.range(..gene.remedy()).count();
         let tail = |gene: &Gene| calm.map_or(0.0, |calm| tail_of_responses(gene, calm));
         SystemRemedies {
+            is_directed: true,
             space,
             remedy_of_gene: space.genes.iter().map(position).collect(),
             tails: space.genes.iter().map(tail).collect(),
@@ -387,6 +391,13 @@ impl<'a> SystemRemedies<'a> {
     }
 }
 
+impl SystemRemedies<'_> {
+    /// The same with the mutation that a campaign names.
+    pub(super) fn mutating(self, mutation: Option<Mutation>) -> Self {
+        SystemRemedies { is_directed: mutation != Some(Mutation::Undirected), ..self }
+    }
+}
+
 impl Remedies for SystemRemedies<'_> {
     fn count(&self) -> usize {
         self.dials.len()
@@ -398,7 +409,7 @@ impl Remedies for SystemRemedies<'_> {
 
     fn promise(&self, parent: &Changes, remedy: usize) -> f64 {
         // A remedy that helps is as worth adjusting as a sure cure is worth trying.
-        if parent.keys().any(|gene| self.remedy_of(*gene) == remedy) {
+        if !self.is_directed || parent.keys().any(|gene| self.remedy_of(*gene) == remedy) {
             return 1.0;
         }
 

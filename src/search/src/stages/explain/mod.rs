@@ -91,7 +91,7 @@ impl Run<'_> {
         assumptions.append(&mut self.shortfalls);
 
         self.result = Some(SearchResult {
-            scenario: if plan.scenarios().len() > 1 { plan.name() } else { scenario.name.clone() },
+            scenario: plan.system(),
             baseline: plan.baseline.clone(),
             request: plan.request.clone(),
             has_slos: plan.scenarios().iter().any(|inputs| !inputs.scenario().slos.is_empty()),
@@ -124,6 +124,7 @@ impl Run<'_> {
             tolerance: self.guard.tolerance,
             effort: self.effort,
             trials_run: 0,
+            leaders: self.course.leaders(),
             study: None,
         });
         Ok(())

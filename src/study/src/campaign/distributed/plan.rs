@@ -381,6 +381,7 @@ impl Frozen {
             seed: Seed(self.seed),
             objectives,
             configurations,
+            invalid: Vec::new(),
         })
     }
 

@@ -139,6 +139,7 @@ fn the_schema_describes_every_key() {
             "name",
             "objectives",
             "replicates",
+            "sample",
             "scenario",
             "scenarios",
             "seed",
