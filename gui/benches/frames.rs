@@ -4,7 +4,7 @@
 //! `cargo bench --package hms-gui` prints a table. Times of frames are CPU times of the thread,
 //! since others may work on the machine as well; of what is waited for (opening, going to an
 //! instant) both are told. Nothing here is asserted: times belong to machines. Words on the command
-//! line choose what is measured: `frames` (or the name of a panel, as in `hms-gui --panel`),
+//! line choose what is measured: `frames` (or the name of a tab, as in `hms-gui --tab`),
 //! `steps`, `evolution`, `open`, `scrub`. The goals stand behind the figures.
 
 use std::sync::Arc;
@@ -13,19 +13,17 @@ use std::time::{Duration, Instant as WallInstant};
 use cpu_time::{ProcessTime, ThreadTime};
 use hms_gui::app::{App, Options};
 use hms_gui::command::{Command, Draft};
-use hms_gui::panels::Panel;
 use hms_gui::view::RunId;
 use hms_gui::view::draft::Model;
 use hms_gui::view::graph::Selection;
 use hms_gui::view::optimization::{Family, ObjectiveCharts, Optimization};
-use hms_gui::view::page::Page;
+use hms_gui::view::page::{Page, Tab};
 use hms_gui::view::run::{Origin, RunView};
-use hms_gui::view::search::Search;
 use hms_gui::worker::{Ask, Report, Request, Workers, run};
 use hms_inputs::Inputs;
 use hms_inspect::session::{Chronicle, Session};
 use hms_machine::{AgentId, Cause, Instant, NodeId, Record, Rung, Seed};
-use hms_results::{Build, Columns};
+use hms_results::Build;
 use hms_search::Objective;
 use hms_search::charts::{Evolution, Fate, Individual};
 use hms_trial::{Detail, TraceKind, TraceRow};
@@ -35,7 +33,7 @@ const EVENTS: usize = 1_000_000;
 const POINTS: usize = 1_000_000;
 const CANDIDATES: usize = 5_000;
 const FRAMES: usize = 300;
-/// Windows, in points: the usual one, and the largest that the panels are made for.
+/// Windows, in points: the usual one, and the largest that the pages are made for.
 const SIZES: [egui::Vec2; 2] = [egui::vec2(1_400.0, 900.0), egui::vec2(2_560.0, 1_440.0)];
 
 fn main() {
@@ -43,11 +41,11 @@ fn main() {
     let words: Vec<String> =
         std::env::args().skip(1).filter(|word| !word.starts_with('-')).collect();
     let chosen = |name: &str| words.is_empty() || words.iter().any(|word| word == name);
-    let named = |panel: &Panel| words.contains(&format!("{panel:?}").to_lowercase());
-    let panels: Vec<Panel> =
-        Panel::ALL.into_iter().filter(|panel| chosen("frames") || named(panel)).collect();
-    if !panels.is_empty() {
-        all_frames(&panels);
+    let is_chosen = |tab: &Tab| chosen("frames") || chosen(&tab.title().to_lowercase());
+    let tabs: Vec<Tab> =
+        [Tab::Timeline, Tab::Hosts, Tab::Figures].into_iter().filter(is_chosen).collect();
+    if !tabs.is_empty() {
+        all_frames(&tabs);
     }
     if chosen("frames") || chosen("steps") {
         steps();
@@ -74,7 +72,7 @@ fn resident() -> f64 {
     pages.map_or(f64::NAN, |pages| pages * 4_096.0 / 1e6)
 }
 
-fn all_frames(panels: &[Panel]) {
+fn all_frames(tabs: &[Tab]) {
     let inputs = inputs(QUICKSTART, Detail::Changes);
     let chronicle = Chronicle::of(&inputs, inputs.trial().run().expect("the quickstart runs"));
     let large = enlarged(&chronicle);
@@ -99,10 +97,9 @@ fn all_frames(panels: &[Panel]) {
     );
     let twin = RunView::new(RunId(1_001), Origin::default(), run.chronicle.clone());
     let runs = [Arc::new(run), Arc::new(twin)];
-    let search = Arc::new(search());
-    for panel in panels {
+    for tab in tabs {
         for size in SIZES {
-            frames(*panel, size, &runs, &search);
+            frames(*tab, size, &runs);
         }
     }
 }
@@ -189,56 +186,12 @@ fn evolution() {
         outcome: None,
     });
     for size in SIZES {
-        let mut app = App::new(Options { panel: Some(Panel::Evolution), ..Options::default() });
+        let mut app = App::new(Options::default());
+        app.want(Command::Go(Page::Optimize));
+        app.want(Command::ShowEvolution(true));
         app.view.optimization = Some(Arc::clone(&optimization));
         measure(app, "Evolution", size, Instant::ZERO);
     }
-}
-
-/// A search with a million candidates: three objectives, eight parameters.
-fn search() -> Search {
-    let draw =
-        |row: usize, column: usize| ((row * 7_919 + column * 104_729) % 10_007) as f64 / 10_007.0;
-    let column = |name: &str, number: usize| {
-        (name.to_owned(), (0..POINTS).map(|row| draw(row, number)).collect::<Vec<f64>>())
-    };
-    let mut numbers = vec![
-        ("id".to_owned(), (0..POINTS).map(|row| row as f64).collect()),
-        ("generation".to_owned(), (0..POINTS).map(|row| (row / 1_000) as f64).collect()),
-        ("parent_1".to_owned(), (0..POINTS).map(|row| row.saturating_sub(1_000) as f64).collect()),
-        ("parent_2".to_owned(), (0..POINTS).map(|row| row.saturating_sub(1_001) as f64).collect()),
-        ("dismissed".to_owned(), vec![0.0; POINTS]),
-    ];
-    let objectives = ["detection_p99", "service_recovery_p95", "overhead_cpu"];
-    numbers.extend(objectives.iter().enumerate().map(|(place, name)| column(name, place)));
-    let parameters = [
-        "heartbeat",
-        "window",
-        "phi_threshold",
-        "margin",
-        "timeout",
-        "suspect",
-        "confirm",
-        "grace",
-    ];
-    numbers.extend(
-        parameters
-            .iter()
-            .enumerate()
-            .map(|(place, name)| column(&format!("health.{name}"), 10 + place)),
-    );
-    let history = Columns {
-        rows: POINTS,
-        numbers,
-        texts: vec![("operator".to_owned(), vec!["sbx".to_owned(); POINTS])],
-        ..Columns::default()
-    };
-    Search::of(
-        std::path::PathBuf::from("a search"),
-        Columns::default(),
-        history,
-        Columns::default(),
-    )
 }
 
 fn inputs(scenario: &str, detail: Detail) -> Inputs {
@@ -293,14 +246,13 @@ fn enlarged(chronicle: &Chronicle) -> Chronicle {
     large
 }
 
-fn frames(panel: Panel, size: egui::Vec2, runs: &[Arc<RunView>; 2], search: &Arc<Search>) {
-    let mut app = App::new(Options { panel: Some(panel), ..Options::default() });
+fn frames(tab: Tab, size: egui::Vec2, runs: &[Arc<RunView>; 2]) {
+    let mut app = App::new(Options { tab: Some(tab), ..Options::default() });
     let run = &runs[0];
     app.view.runs = runs.to_vec();
-    app.view.search = Some(Arc::clone(search));
     app.want(Command::Show(run.id));
     app.want(Command::SelectIncident(Some(0)));
-    measure(app, panel.title(), size, run.chronicle.end());
+    measure(app, tab.title(), size, run.chronicle.end());
 }
 
 /// Builds frames while somebody zooms and scrubs; the picture is cut into triangles as well, as it

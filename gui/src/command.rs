@@ -8,7 +8,6 @@ use hms_search::{FaultOrigin, Objective, Pick, Request};
 use hms_stack::{Configuration, Value};
 
 use crate::view::RunId;
-use crate::view::compare::Question;
 pub use crate::view::draft::Draft;
 use crate::view::editing::Edit;
 use crate::view::examples::Example;
@@ -17,11 +16,10 @@ use crate::view::experiment::Design;
 use crate::view::graph::Selection;
 use crate::view::injection::Injection;
 use crate::view::page::{Page, Tab};
-use crate::view::panel::Panel;
 use crate::view::policy::Template;
 use crate::view::search::Pool;
 
-/// A command. Panels collect commands while a frame is drawn; the app carries them out afterwards.
+/// A command. Pages collect commands while a frame is drawn; the app carries them out afterwards.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Command {
     /// Go to a page, and start what it needs: the run of the draft, the cost of a search, or the
@@ -153,7 +151,7 @@ pub enum Command {
     WithoutHealing,
     /// Open or repeat a recent run, by its position in the list.
     RunAgain(usize),
-    /// Show this run in every panel.
+    /// Show this run on every tab.
     Show(RunId),
     /// Remove a run from the window.
     Close(RunId),
@@ -174,11 +172,6 @@ pub enum Command {
         /// Another stack.
         stack: Option<Box<Configuration>>,
     },
-    /// Compare two runs, with their replicates.
-    Compare(Question),
-    /// Run scenario and stack of two runs from the beginning with more seeds, the same ones for
-    /// both.
-    MoreSeeds(RunId, RunId),
     /// Measure the figures with targets over this many seeds of the draft's scenario.
     Measure(u64),
     /// Answer this query of the metrics of the shown run.
@@ -208,10 +201,6 @@ pub enum Command {
     Screenshot(PathBuf),
     /// Put a text on the clipboard.
     Copy(String),
-    /// Bring a panel to the front, opening it if need be.
-    Focus(Panel),
-    /// Put every panel back in its place.
-    ResetLayout,
     /// Light or dark.
     ToggleTheme,
     /// Show or hide the list of all commands.

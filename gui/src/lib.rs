@@ -1,10 +1,10 @@
 //! The desktop app: model a system, simulate it, optimize its settings and export them.
 //!
-//! [`pages`] and the expert [`panels`] show one immutable view ([`view`]) and return what the user
+//! The [`pages`] show one immutable view ([`view`]) and return what the user
 //! wants as a [`command::Command`], which [`app`] carries out. Slow work is done by [`worker`]s,
 //! which report when they have something to show. A frame reads and draws, and never waits.
 //!
-//! **Contract.** No panel computes a model: figures come from the laboratory. No work per frame
+//! **Contract.** No page computes a model: figures come from the laboratory. No work per frame
 //! grows with the length of a run: what a frame draws is bounded by its pixels ([`view::lanes`],
 //! [`view::pyramid`]). A worker that panics is reported as a message, and the app keeps running.
 
@@ -13,7 +13,6 @@ pub mod command;
 pub mod figures;
 pub mod pages;
 pub mod palette;
-pub mod panels;
 #[cfg(feature = "window")]
 pub mod program;
 pub mod theme;

@@ -3,7 +3,6 @@
 use egui::{Key, KeyboardShortcut, Modal, Modifiers, ScrollArea, TextEdit, Ui};
 
 use crate::command::{Command, Draft, Kind};
-use crate::panels::Panel;
 use crate::view::View;
 use crate::view::page::{Page, Tab};
 
@@ -52,7 +51,6 @@ pub fn actions(view: &View) -> Vec<Action> {
         } else {
             action("Save scenario", keys(CTRL, Key::S), Command::Save(Draft::Scenario))
         },
-        action("Write a policy", None, Command::ShowTab(Tab::Policy)),
         action(
             "Save stack",
             keys(CTRL.plus(Modifiers::SHIFT), Key::S),
@@ -68,19 +66,26 @@ pub fn actions(view: &View) -> Vec<Action> {
             Command::Play(!view.player.plays),
         ),
         action("Same faults without healing", None, Command::WithoutHealing),
-        action("Measure the scorecard (5 seeds)", None, Command::Measure(5)),
         action(
             "Save a picture of the window",
             keys(CTRL.plus(Modifiers::SHIFT), Key::P),
             Command::PickScreenshot,
         ),
         action("Light or dark", keys(CTRL, Key::D), Command::ToggleTheme),
-        action("Reset layout", None, Command::ResetLayout),
         action("Quit", keys(CTRL, Key::Q), Command::Quit),
     ];
-    let pages =
-        [Page::Start].into_iter().chain(Page::STEPS).chain([Page::Inspect, Page::Experiments]);
-    let digits = [Key::Num0, Key::Num1, Key::Num2, Key::Num3, Key::Num4, Key::Num5, Key::Num6];
+    let pages = [Page::Start].into_iter().chain(Page::STEPS).chain([Page::Experiments]);
+    let digits = [
+        Key::Num0,
+        Key::Num1,
+        Key::Num2,
+        Key::Num3,
+        Key::Num4,
+        Key::Num5,
+        Key::Num6,
+        Key::Num7,
+        Key::Num8,
+    ];
     for (page, key) in pages.zip(digits) {
         // Ctrl+0 resets the zoom.
         let modifier = if page == Page::Start { Modifiers::ALT } else { CTRL };
@@ -90,12 +95,9 @@ pub fn actions(view: &View) -> Vec<Action> {
             Command::Go(page),
         ));
     }
-    for (panel, key) in Panel::ALL.into_iter().zip(&digits[1..]) {
-        actions.push(action(
-            &format!("Show {}", panel.title()),
-            keys(Modifiers::ALT, *key),
-            Command::Focus(panel),
-        ));
+    for (place, tab) in Tab::all().enumerate() {
+        let keys = digits.get(place + 1).and_then(|key| keys(Modifiers::ALT, *key));
+        actions.push(action(&format!("Show {}", tab.title()), keys, Command::ShowTab(tab)));
     }
     if let Some(line) = view.run().and_then(|run| view.command_of(run)) {
         actions.push(action("Copy the command of the run", None, Command::Copy(line)));

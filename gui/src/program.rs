@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use crate::app::{App, Options};
-use crate::panels::Panel;
+use crate::view::page::Tab;
 
 const HELP: &str = "\
 The desktop app of HMS: model a system, simulate it, optimize its settings and export them.
@@ -16,8 +16,8 @@ Arguments:
 Options:
       --run              Run the scenario at once
       --measure SEEDS    Measure the scorecard at once
-      --panel PANEL      Bring a panel of Inspect to the front: timeline, travel, compare,
-                         scorecard, evolution, history, metrics
+      --tab TAB          Show a tab of Simulate: services, hosts, timeline, one-fault, learning,
+                         figures, scorecard, metrics, risks, policy
       --watch SECONDS    With --run and --screenshot: take the picture while the run is about there
       --incident NUMBER  Look at an incident, from 0
       --light            Light theme
@@ -86,7 +86,7 @@ fn read_arguments(mut arguments: impl Iterator<Item = String>) -> Result<Option<
             }
             "--run" => options.run = true,
             "--light" => options.light = true,
-            "--panel" => options.panel = Some(panel(&value("--panel")?)?),
+            "--tab" | "--panel" => options.tab = tab(&value(&argument)?)?,
             "--measure" => {
                 let seeds = value("--measure")?;
                 options.measure =
@@ -118,12 +118,18 @@ fn read_arguments(mut arguments: impl Iterator<Item = String>) -> Result<Option<
     Ok(Some(options))
 }
 
-fn panel(name: &str) -> Result<Panel, String> {
-    let known = Panel::ALL
-        .into_iter()
-        .chain([Panel::Launch, Panel::Live, Panel::Recovery])
-        .find(|panel| format!("{panel:?}").eq_ignore_ascii_case(name));
-    known.ok_or_else(|| format!("there is no panel `{name}`"))
+/// The tab of this name, or the one that has replaced a panel of release 0.6.
+fn tab(name: &str) -> Result<Option<Tab>, String> {
+    let tab = match name.to_lowercase().as_str() {
+        // A scenario opens on the page Model anyway.
+        "launch" => return Ok(None),
+        "compare" => Some(Tab::Services),
+        "live" | "travel" => Some(Tab::Hosts),
+        "history" => Some(Tab::Timeline),
+        "recovery" => Some(Tab::Figures),
+        name => Tab::all().find(|tab| tab.title().replace(' ', "-").eq_ignore_ascii_case(name)),
+    };
+    tab.map(Some).ok_or_else(|| format!("there is no tab `{name}`"))
 }
 
 #[cfg(test)]
@@ -141,9 +147,12 @@ mod tests {
                 .unwrap()
                 .unwrap();
         assert_eq!(options.open, [std::path::PathBuf::from("a.toml"), "results/x".into()]);
-        assert!(
-            options.run && options.panel == Some(Panel::Recovery) && options.screenshot.is_some()
-        );
+        assert!(options.run && options.tab == Some(Tab::Figures) && options.screenshot.is_some());
+    }
+
+    #[test]
+    fn a_tab_is_named_by_its_title() {
+        assert_eq!(read(&["--tab", "one-fault"]).unwrap().unwrap().tab, Some(Tab::OneFault));
     }
 
     #[test]

@@ -63,7 +63,7 @@ fn w3_the_program_runs_a_scenario_and_its_window_shows_the_result() {
     std::fs::write(&scenario, SCENARIO).unwrap();
     let mut program = Command::new(env!("CARGO_BIN_EXE_hms-gui"))
         .arg(&scenario)
-        .args(["--run", "--panel", "recovery", "--screenshot"])
+        .args(["--run", "--tab", "figures", "--screenshot"])
         .arg(&picture)
         .env("DISPLAY", &display.name)
         .env_remove("WAYLAND_DISPLAY")

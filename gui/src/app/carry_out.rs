@@ -7,11 +7,9 @@ use hms_results::plots;
 use super::App;
 use super::files::{Writing, file_name, save_picture};
 use crate::command::{Command, Draft};
-use crate::panels::{Panel, focus, layout};
-use crate::view::compare::{Question, compare_runs};
 use crate::view::examples::BLANK;
 use crate::view::page::{Page, Tab};
-use crate::worker::{Report, Task, pick};
+use crate::worker::{Task, pick};
 
 impl App {
     /// Carries out commands that need the window.
@@ -208,13 +206,6 @@ impl App {
             Command::Fork { scenario, stack } => {
                 self.fork(Fork { scenario, stack: stack.map(|stack| *stack) })
             }
-            // One comparison at a time, and of the requests that arrived meanwhile only the newest:
-            // each run that arrives is a new request.
-            Command::Compare(question) if self.comparing.is_some() => {
-                self.compare_next = Some(question)
-            }
-            Command::Compare(question) => self.compare(question),
-            Command::MoreSeeds(shown, other) => self.more_seeds(shown, other),
             Command::Query(query) => self.query(query),
             Command::StopQuery => {
                 if let Some(job) = self.view.querying {
@@ -246,8 +237,6 @@ impl App {
                 );
             }
             Command::PickScreenshot => self.ask_where_to_write("hms.png", Writing::Window),
-            Command::Focus(panel) => self.focus(panel),
-            Command::ResetLayout => self.tree = layout(),
             Command::ToggleTheme => self.dark = !self.dark,
             Command::TogglePalette => self.palette.toggle(),
             Command::ShowError(text) => self.view.show_error(text),
@@ -263,35 +252,8 @@ impl App {
         }
     }
 
-    /// Brings a panel to the front, or the page that has taken its place.
-    pub(super) fn focus(&mut self, panel: Panel) {
-        self.view.has_model = true;
-        match panel {
-            Panel::Launch => self.view.page = Page::Model,
-            Panel::Live => self.show_tab(Tab::Hosts),
-            Panel::Recovery => self.show_tab(Tab::Figures),
-            Panel::Evolution => {
-                self.view.page = Page::Optimize;
-                self.view.shows_evolution = true;
-            }
-            _ => {
-                self.view.page = Page::Inspect;
-                focus(&mut self.tree, panel);
-            }
-        }
-    }
-
     pub(super) fn show_tab(&mut self, tab: Tab) {
         self.view.page = Page::Simulate;
         self.view.tab = tab;
-    }
-
-    fn compare(&mut self, question: Question) {
-        let runs = self.view.runs.clone();
-        self.comparing = Some(self.workers.start(move |desk| {
-            if let Some(answer) = compare_runs(&runs, question) {
-                desk.report(Report::Compared(Box::new(answer)));
-            }
-        }));
     }
 }

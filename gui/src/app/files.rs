@@ -108,12 +108,10 @@ impl App {
             drafts.stack_name = None;
             self.stack_replaced();
         }
-        if self.view.page != Page::Inspect {
-            self.go(Page::Model);
-        }
+        self.go(Page::Model);
     }
 
-    /// Reads the presets near a file, and finds scenarios.
+    /// Finds stack files, scenarios and campaigns near a file.
     pub(super) fn look_near(&mut self, near: &Path) {
         let near = near.to_owned();
         let built_in = self.options.built_in.clone();

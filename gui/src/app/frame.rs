@@ -1,15 +1,12 @@
 //! One frame: receive the workers' reports, draw, carry out commands.
 
-use egui::{CentralPanel, ComboBox, Frame, Margin, Panel, Ui};
+use egui::{CentralPanel, Frame, Margin, Panel, Ui};
 
 use super::{AUTO_SAVE, App};
 use crate::command::Command;
 use crate::pages::bar;
-use crate::panels::{Desktop, make_room};
 use crate::theme::Colors;
 use crate::view::Message;
-use crate::view::page::Page;
-use crate::widgets::time_bar;
 use crate::{palette, theme};
 
 /// Frames after the last job until a screenshot is taken: layout and fonts are stable by then.
@@ -46,12 +43,8 @@ impl App {
             .exact_size(bar::HEIGHT)
             .show(ui, |ui| bar::bar_ui(ui, &self.view, &mut commands));
 
-        if self.view.page == Page::Inspect {
-            self.inspect_ui(ui, bar_frame, &mut commands);
-        } else {
-            let page = CentralPanel::default().frame(Frame::new().fill(colors.ground));
-            page.show(ui, |ui| self.pages.ui(ui, &self.view, &mut commands));
-        }
+        let page = CentralPanel::default().frame(Frame::new().fill(colors.ground));
+        page.show(ui, |ui| self.pages.ui(ui, &self.view, &mut commands));
         self.messages_ui(&context, &mut commands);
         self.replace_dialog_ui(&context, &mut commands);
         self.conflict_dialog_ui(&context, &mut commands);
@@ -115,25 +108,6 @@ impl App {
         );
     }
 
-    /// The expert panels, between their menus and the time bar.
-    fn inspect_ui(&mut self, ui: &mut Ui, bar_frame: Frame, commands: &mut Vec<Command>) {
-        let menus = bar_frame.inner_margin(Margin::symmetric(theme::MARGIN as i8, 4));
-        Panel::top("menus").frame(menus).show(ui, |ui| menus_ui(ui, self, commands));
-        if let Some(run) = self.view.run() {
-            Panel::bottom("time bar").frame(bar_frame).exact_size(time_bar::HEIGHT + 6.0).show(
-                ui,
-                |ui| {
-                    time_bar::time_bar(ui, ui.max_rect(), run, &self.view, commands);
-                },
-            );
-        }
-        make_room(&mut self.tree);
-        CentralPanel::default().frame(Frame::new().fill(bar_frame.fill)).show(ui, |ui| {
-            let mut desktop = Desktop { view: &self.view, panels: &mut self.panels, commands };
-            self.tree.ui(&mut desktop, ui);
-        });
-    }
-
     /// Carries out the options of the command line, as soon as that is possible.
     fn act_on_options(&mut self, context: &egui::Context) {
         if self.options.run && self.view.drafts.is_ready() {
@@ -194,63 +168,4 @@ fn message_ui(ui: &mut Ui, place: usize, message: &Message, commands: &mut Vec<C
             commands.push(Command::Dismiss(place));
         }
     });
-}
-
-fn menus_ui(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
-    ui.horizontal_wrapped(|ui| {
-        ui.menu_button("Panels", |ui| {
-            for panel in crate::panels::Panel::ALL {
-                if ui.button(panel.title()).clicked() {
-                    commands.push(Command::Focus(panel));
-                    ui.close();
-                }
-            }
-            ui.separator();
-            if ui.button("Reset layout").clicked() {
-                commands.push(Command::ResetLayout);
-                ui.close();
-            }
-        });
-        if ui.button("Commands").on_hover_text("All commands: Ctrl+K").clicked() {
-            commands.push(Command::TogglePalette);
-        }
-        run_menu_ui(ui, app, commands);
-        if let Some(live) = &app.view.live {
-            ui.label(format!(
-                "{} seed {}: {:.0} %",
-                live.scenario,
-                live.seed,
-                live.share() * 100.0
-            ));
-        }
-    });
-}
-
-/// The runs of this window. One of them is selected for all panels.
-fn run_menu_ui(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
-    let view = &app.view;
-    if view.runs.is_empty() {
-        return;
-    }
-    let label = ui.label("Run");
-    let shown = view.run().map_or("none", |run| run.label.as_str());
-    let combo = ComboBox::new("runs", "").selected_text(shown).width(220.0).show_ui(ui, |ui| {
-        for run in &view.runs {
-            if ui
-                .selectable_label(
-                    Some(run.id) == view.shown,
-                    format!("{}. {}", run.id.0, run.label),
-                )
-                .clicked()
-            {
-                commands.push(Command::Show(run.id));
-            }
-        }
-    });
-    combo.response.labelled_by(label.id);
-    if let Some(run) = view.run()
-        && ui.button("Close run").clicked()
-    {
-        commands.push(Command::Close(run.id));
-    }
 }

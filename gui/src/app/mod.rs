@@ -1,4 +1,4 @@
-//! The window: it draws the panels, receives reports from workers, and carries out the user's
+//! The window: it draws the pages, receives reports from workers, and carries out the user's
 //! commands.
 //!
 //! Start at [`App::frame`]. It applies the workers' reports to the view (`reports.rs`), draws the
@@ -25,18 +25,16 @@ mod trials;
 mod window;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 use std::path::PathBuf;
 
-use egui_tiles::Tree;
 use serde::{Deserialize, Serialize};
 
 use crate::command::{Command, Draft};
 use crate::pages::Pages;
 use crate::palette::Palette;
-use crate::panels::{Panel, Panels, layout};
 use crate::view::draft::DraftText;
 use crate::view::exchange::ImportRequest;
+use crate::view::page::Tab;
 use crate::view::recent::Recent;
 use crate::view::undo::Texts;
 use crate::view::{RunId, View};
@@ -51,8 +49,8 @@ pub struct Options {
     pub run: bool,
     /// Measure the scorecard over this many seeds as soon as the draft was checked.
     pub measure: Option<u64>,
-    /// Bring this panel to the front.
-    pub panel: Option<Panel>,
+    /// Show this tab of Simulate.
+    pub tab: Option<Tab>,
     /// When no job is in progress any more, write a screenshot of the window here and exit.
     pub screenshot: Option<PathBuf>,
     /// Pause the run at this instant (seconds) and take the screenshot there.
@@ -73,7 +71,6 @@ pub struct Options {
 #[derive(Serialize, Deserialize)]
 #[serde(default)]
 struct Kept {
-    tree: Tree<Panel>,
     dark: bool,
     scenario: KeptText,
     stack: KeptText,
@@ -109,7 +106,6 @@ impl Default for Kept {
     fn default() -> Self {
         let drafts = crate::view::draft::Drafts::default();
         Kept {
-            tree: layout(),
             dark: true,
             scenario: (&drafts.scenario).into(),
             stack: KeptText::default(),
@@ -138,20 +134,16 @@ const AUTO_SAVE: std::time::Duration = std::time::Duration::from_secs(5);
 
 /// The app.
 pub struct App {
-    /// What panels show.
+    /// What pages show.
     pub view: View,
-    tree: Tree<Panel>,
     dark: bool,
     pages: Pages,
-    panels: Panels,
     palette: Palette,
     workers: Workers,
     /// The threads that hold the snapshots of runs, for time travel and forks.
     travels: BTreeMap<RunId, Travel>,
     /// The id of the next run.
     next_run: u64,
-    /// Ids of runs that are added to a comparison: none but the last comes to the front.
-    replicates: Range<u64>,
     /// Runs that were opened from a search or sweep. A click there repeats them, so they are not
     /// listed as recent, and quitting does not warn about them.
     derived: BTreeSet<u64>,
@@ -200,9 +192,6 @@ pub struct App {
     may_quit: bool,
     /// The latest job that lists nearby files. An earlier one may end after it.
     listing: u64,
-    /// The comparison of two runs in progress, and the next request.
-    comparing: Option<u64>,
-    compare_next: Option<crate::view::compare::Question>,
     /// Data that wait for a place to be written to, by the job that asks for it.
     writings: BTreeMap<u64, files::Writing>,
     /// Where a screenshot of the window will be written in the next frame.
@@ -239,7 +228,6 @@ impl App {
 
     fn with(options: Options, kept: Kept) -> App {
         let Kept {
-            tree,
             dark,
             scenario,
             stack,
@@ -265,15 +253,12 @@ impl App {
         view.speed = options.watch.filter(|_| options.screenshot.is_some()).map(|_| WATCH_SPEED);
         let mut app = App {
             view,
-            tree: crate::panels::restored(tree),
             dark: dark && !options.light,
             pages: Pages::default(),
-            panels: Panels::default(),
             palette: Palette::default(),
             workers: Workers::default(),
             travels: BTreeMap::new(),
             next_run: 1,
-            replicates: 0..0,
             derived: BTreeSet::new(),
             has_left_fault: false,
             adopted: None,
@@ -298,8 +283,6 @@ impl App {
             message_since: 0.0,
             may_quit: false,
             listing: 0,
-            comparing: None,
-            compare_next: None,
             writings: BTreeMap::new(),
             screenshot: None,
             checking: None,
@@ -308,14 +291,16 @@ impl App {
         };
         app.look_near(std::path::Path::new("."));
         app.list_results();
-        // These options are about what the panels show.
-        let is_inspected = options.incident.is_some() || options.measure.is_some();
-        if is_inspected || options.panel.is_some() {
-            app.go(crate::view::page::Page::Inspect);
-        }
         app.carry_out(Command::Drop(options.open));
-        if let Some(panel) = options.panel.or(options.watch.map(|_| Panel::Live)) {
-            app.carry_out(Command::Focus(panel));
+
+        // Some options are about what one tab shows.
+        let tab = options
+            .tab
+            .or(options.watch.map(|_| Tab::Hosts))
+            .or(options.incident.map(|_| Tab::Timeline))
+            .or(options.measure.map(|_| Tab::Scorecard));
+        if let Some(tab) = tab {
+            app.carry_out(Command::ShowTab(tab));
         }
         app
     }
@@ -323,7 +308,6 @@ impl App {
     fn kept(&self) -> Kept {
         let drafts = &self.view.drafts;
         Kept {
-            tree: self.tree.clone(),
             dark: self.dark,
             scenario: (&drafts.scenario).into(),
             stack: (&drafts.stack).into(),

@@ -62,15 +62,14 @@ impl App {
                     view.risks.fixed = Some(*fixed);
                 }
             }
-            Report::Near { job, presets, scenarios, campaigns } => {
+            Report::Near { job, stacks, scenarios, campaigns } => {
                 if job == self.listing {
-                    view.presets = presets;
+                    view.stacks = stacks;
                     view.scenarios = scenarios;
                     view.campaigns = campaigns;
                 }
             }
             Report::Queried(result) => view.query_result = Some(result),
-            Report::Compared(answer) => view.comparison = Some(answer),
             Report::Measured(scorecard) => view.scorecard = Some(scorecard),
             Report::Imported(imported) => self.apply_import(*imported),
             Report::Planned(job, plan) => {
@@ -152,13 +151,6 @@ impl App {
             // What waited for these instants has started by now, or never will.
             self.pending_fork.take_if(|pending_fork| !pending_fork.waits_for_a_run());
         }
-        if self.comparing == Some(job) {
-            self.comparing = None;
-            if let Some(question) = self.compare_next.take() {
-                self.carry_out(Command::Compare(question));
-            }
-        }
-        let view = &mut self.view;
         if let Some(checking) = self.checking.filter(|checking| checking.job == job) {
             // The check failed without an answer. The same text would fail again; another may not.
             self.checking = None;
@@ -184,12 +176,7 @@ impl App {
         if let Some(travel) = travel {
             self.travels.insert(id, travel);
         }
-        let view = &mut self.view;
-        view.runs.retain(|known| known.id != id);
-        if self.replicates.contains(&id.0) {
-            view.runs.push(run);
-            return view.runs.sort_by_key(|run| run.id);
-        }
+        self.view.runs.retain(|known| known.id != id);
         self.remember(&run);
         self.view.runs.push(Arc::clone(&run));
         self.view.runs.sort_by_key(|run| run.id);
@@ -208,22 +195,16 @@ impl App {
             }
             self.view.has_model = true;
         }
-        if is_opened && self.view.page != Page::Inspect {
+        if is_opened {
             self.return_to_run();
             self.view.page = Page::Simulate;
         }
         let awaited = self.awaited.take_if(|(awaited, _)| *awaited == id);
-        // In the panels, an instant that the user has chosen stays.
-        let chosen = Some(self.view.instant).filter(|instant| {
-            awaited.is_none() && self.view.page == Page::Inspect && instant.as_nanos() > 0
-        });
+        // A fork is shown at the instant from which the user has made it.
+        let chosen = run.forked.filter(|_| awaited.is_none()).map(|(_, instant)| instant);
         self.present(id, awaited.map_or(Purpose::Draft, |(_, purpose)| purpose));
         if let Some(instant) = chosen {
             self.seek(instant);
-        }
-        if self.view.page == Page::Inspect {
-            let sentence = self.view.sentence().unwrap_or_default().to_owned();
-            self.view.show_info(format!("{}: {sentence}", run.label));
         }
     }
 }

@@ -38,7 +38,7 @@ impl App {
         match page {
             Page::Start => self.list_results(),
             Page::Experiments => view.experiments.read_scripts(),
-            Page::Model | Page::Optimize | Page::Inspect => {}
+            Page::Model | Page::Optimize => {}
             Page::Simulate if returns_to_fault => {}
             Page::Simulate => self.simulate = Some(Purpose::Draft),
             Page::Export => {
@@ -190,12 +190,10 @@ impl App {
             return self.view.show_error(RUNNING);
         } else {
             let is_known = self.view.search.as_ref().is_some_and(|shown| shown.folder == *folder);
-            if self.view.page != Page::Inspect || !(is_known || self.options.panel.is_some()) {
-                self.go(Page::Optimize);
-            }
+            self.go(Page::Optimize);
             self.view.study.take_if(|study| study.folder != *folder);
             self.view.other_search = None;
-            self.view.shows_evolution &= is_known || self.options.panel.is_some();
+            self.view.shows_evolution &= is_known;
             if let Some(launch) = &optimization.launch {
                 if !self.view.drafts.is_edited() {
                     self.adopt_inputs(&launch.inputs, Some(launch.baseline.clone()));

@@ -82,7 +82,7 @@ impl App {
         if !self.view.shown.is_some_and(|id| self.ask(id, Ask::Step(by, node))) {
             self.view.show_error(
                 "Events can be stepped once the run's instants are restored: \
-                press Restore in Time travel.",
+                press Restore on the tab Hosts.",
             );
         }
     }
@@ -133,8 +133,7 @@ impl App {
         }
         if !self.view.shown.is_some_and(|id| self.ask(id, Ask::Query(query, job))) {
             self.view.show_error(
-                "Metrics can be queried once the run's instants are restored: \
-                press Restore in Time travel.",
+                "Metrics can be queried once the run's instants are restored: press Restore.",
             );
         }
     }
@@ -162,7 +161,7 @@ impl App {
         }
         self.view.show_error(
             "The run's instants have to be restored before it can be forked: \
-            press Restore in Time travel.",
+            press Restore on the tab Hosts.",
         );
         None
     }

@@ -7,9 +7,7 @@ use hms_machine::Seed;
 use hms_study::presets::{OFF, switched_off};
 
 use super::App;
-use crate::panels::Panel;
 use crate::view::RunId;
-use crate::view::compare::MORE_SEEDS;
 use crate::view::page::{Page, Tab};
 use crate::view::run::RunView;
 use crate::worker::{Request, measure, run};
@@ -98,11 +96,7 @@ impl App {
         }
         let Some(inputs) = drafts.ready().cloned() else { return self.view.show_error(MISTAKES) };
         let request = self.request_of_draft(inputs, drafts.replicates);
-        let has_started = self.start_runs(vec![request], self.view.speed).is_some();
-        if has_started
-            && self.view.page != Page::Inspect
-            && self.options.panel != Some(Panel::Launch)
-        {
+        if self.start_runs(vec![request], self.view.speed).is_some() {
             self.return_to_run();
             self.view.has_model = true;
             self.show_tab(if self.view.speed.is_some() { Tab::Hosts } else { self.view.tab });
@@ -268,9 +262,6 @@ impl App {
             let mut counted = (0..episodes.len()).filter(|place| episodes[*place].is_judged);
             self.select_incident(position.and_then(|position| counted.nth(position)));
         }
-        if self.view.page == Page::Inspect && matches!(purpose, Purpose::Beside { .. }) {
-            self.focus(Panel::Compare);
-        }
     }
 
     pub(super) fn measure(&mut self, seeds: u64) {
@@ -283,26 +274,6 @@ impl App {
             }
             None => self.view.show_error(MISTAKES),
         }
-    }
-
-    /// Runs scenario and stack of two runs from their beginning with more seeds.
-    pub(super) fn more_seeds(&mut self, shown: RunId, other: RunId) {
-        if self.running.is_some() {
-            return self.view.show_error(BUSY);
-        }
-        let runs = &self.view.runs;
-        let find = |id: RunId| runs.iter().find(|run| run.id == id).map(Arc::clone);
-        let Some(shown) = find(shown) else { return };
-        let Some(other) = find(other) else { return };
-        let known = runs.iter().map(|run| run.chronicle.inputs.seed().0).max().unwrap_or(0);
-        // The side that is shown comes last, and its last run is shown then: the window ends up
-        // with the same comparison.
-        let requests = [other, shown].map(|run| {
-            let inputs = run.chronicle.inputs.with_seed(Seed(known.wrapping_add(1)));
-            self.request(inputs, MORE_SEEDS, Some(run.configuration.clone()))
-        });
-        self.replicates = requests[0].first.0..self.next_run - 1;
-        self.start_runs(requests.into(), None);
     }
 }
 

@@ -15,7 +15,7 @@ impl eframe::App for App {
         self.frame(ui);
     }
 
-    /// What panels do not cover has the colour of the theme.
+    /// What pages do not cover has the colour of the theme.
     fn clear_color(&self, visuals: &egui::Visuals) -> [f32; 4] {
         visuals.panel_fill.to_normalized_gamma_f32()
     }

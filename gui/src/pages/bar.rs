@@ -39,11 +39,6 @@ pub fn bar_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     {
         commands.extend(command);
     }
-    let inspect = button("Inspect").selected(view.page == Page::Inspect);
-    let help = "Timeline, beliefs, forks, metrics and scorecard";
-    if right.add(inspect).on_hover_text(help).clicked() {
-        commands.push(Command::Go(Page::Inspect));
-    }
     let experiments = button("Experiments").selected(view.page == Page::Experiments);
     if right
         .add(experiments)
@@ -71,8 +66,8 @@ fn left_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
 fn subject(view: &View) -> Option<String> {
     let name =
         |inputs: &Inputs, settings: &str| format!("{}  ·  {settings}", inputs.scenario().name);
-    let shows_run = view.page == Page::Inspect
-        || (view.page == Page::Simulate && !matches!(view.tab, Tab::Risks | Tab::Policy));
+    let shows_run = view.page == Page::Simulate
+        && !matches!(view.tab, Tab::Risks | Tab::Policy | Tab::Scorecard);
     let shows_search = matches!(view.page, Page::Optimize | Page::Export);
     if shows_run && let Some(run) = view.run() {
         return Some(name(&run.chronicle.inputs, &run.configuration));
@@ -95,8 +90,8 @@ fn file_menu(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     let drafts = &view.drafts;
     let scenarios = Vec::from_iter(view.scenarios.iter().map(PathBuf::as_path));
     choose_ui(ui, "Scenarios", "Choose a scenario", &scenarios, commands);
-    let presets = Vec::from_iter(view.presets.iter().filter_map(|preset| preset.path.as_deref()));
-    choose_ui(ui, "Stacks", "Choose a stack", &presets, commands);
+    let stacks = Vec::from_iter(view.stacks.iter().map(PathBuf::as_path));
+    choose_ui(ui, "Stacks", "Choose a stack", &stacks, commands);
     let campaigns = Vec::from_iter(view.campaigns.iter().map(PathBuf::as_path));
     choose_ui(ui, "Campaigns", "Choose a campaign", &campaigns, commands);
     let entries = [
@@ -152,7 +147,7 @@ fn next_step(view: &View) -> Option<(&'static str, Option<Command>)> {
     // A check that is under way does not make the button flicker.
     let is_correct = view.drafts.inputs.is_some();
     Some(match view.page {
-        Page::Start | Page::Inspect => return None,
+        Page::Start => return None,
         Page::Experiments => {
             ("Export", when(view.experiments.shown.is_some(), Command::Go(Page::Export)))
         }

@@ -1,4 +1,4 @@
-//! The start page, the four steps and Experiments. Like a panel, each is a struct with its own
+//! The start page, the four steps and Experiments. Each is a struct with its own
 //! state, and a method that draws it from the view into the whole window.
 
 pub mod bar;
@@ -32,7 +32,7 @@ pub struct Pages {
 }
 
 impl Pages {
-    /// Draws the page of the view, unless that is the one of the panels.
+    /// Draws the page of the view.
     pub fn ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         let area = ui.max_rect().shrink2(vec2(MARGIN, GAP));
         let mut ui = region(ui, ui.max_rect(), view.page.title());
@@ -44,7 +44,6 @@ impl Pages {
             Page::Optimize => self.optimize.ui(&mut ui, area, view, commands),
             Page::Export => export::ui(&mut ui, area, view, commands),
             Page::Experiments => self.experiments.ui(&mut ui, area, view, commands),
-            Page::Inspect => {}
         }
     }
 }

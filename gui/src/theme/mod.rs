@@ -45,7 +45,7 @@ pub const LEAD: Color32 = Color32::from_rgb(140, 140, 140);
 const CONTRAST: f32 = 4.5;
 
 /// A colour of data as a colour of text: mixed with that of the theme's text as far as it takes to
-/// read it on a panel.
+/// read it on a card.
 pub fn text(visuals: &Visuals, color: Color32) -> Color32 {
     let plain = visuals.strong_text_color();
     let mixed = (0..=10).map(|tenth| color.lerp_to_gamma(plain, tenth as f32 / 10.0));

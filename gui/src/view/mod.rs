@@ -1,8 +1,7 @@
 //! The input of a frame: immutable models that are built off the UI thread, and the selection that
-//! all panels share.
+//! all pages share.
 
 pub mod campaign;
-pub mod compare;
 pub mod distribution;
 pub mod draft;
 pub mod editing;
@@ -14,14 +13,12 @@ pub mod fault;
 pub(crate) mod fixture;
 pub mod form;
 pub mod graph;
-pub mod history;
 pub mod injection;
 pub mod lanes;
 pub mod live;
 pub mod metrics;
 pub mod optimization;
 pub mod page;
-pub mod panel;
 pub mod player;
 pub mod policy;
 pub mod pyramid;
@@ -45,7 +42,6 @@ use hms_inputs::Inputs;
 use hms_machine::{Instant, NodeId};
 use hms_search::Request;
 use hms_search::folder::StoredChange;
-use hms_study::presets::Preset;
 use hms_study::scorecard;
 use live::Live;
 use optimization::{Optimization, Plan, Progress};
@@ -59,7 +55,7 @@ use search::Search;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RunId(pub u64);
 
-/// Everything that panels show.
+/// Everything that pages show.
 #[derive(Default)]
 pub struct View {
     /// What fills the window.
@@ -110,7 +106,7 @@ pub struct View {
     pub finding: Option<(RunId, String)>,
     /// Runs that have ended or were opened, oldest first.
     pub runs: Vec<Arc<RunView>>,
-    /// The run that panels show.
+    /// The run that pages show.
     pub shown: Option<RunId>,
     /// Runs in progress.
     pub live: Option<Live>,
@@ -138,19 +134,16 @@ pub struct View {
     pub querying: Option<u64>,
     /// The scorecard that was measured last.
     pub scorecard: Option<Scorecard>,
-    /// The last comparison of two runs.
-    pub comparison: Option<Box<compare::Answer>>,
     /// The page Experiments.
     pub experiments: experiment::Experiments,
     /// The optimization campaign that was opened last.
     pub study: Option<Study>,
     /// What its file asks for.
     pub study_outline: campaign::Outline,
-    /// The tables of `optimization`, for the panels.
+    /// The tables of `optimization`.
     pub search: Option<Arc<Search>>,
-    /// Configurations for comparison with a run or a candidate: our default, everything off, and
-    /// the presets near the scenario.
-    pub presets: Vec<Preset>,
+    /// Stack files near the scenario.
+    pub stacks: Vec<PathBuf>,
     /// Scenarios near the draft's.
     pub scenarios: Vec<PathBuf>,
     /// Campaigns of searches near the draft.
@@ -223,7 +216,7 @@ pub struct Message {
 const MESSAGES_MAX: usize = 50;
 
 impl View {
-    /// The run that panels show.
+    /// The run that pages show.
     pub fn run(&self) -> Option<&Arc<RunView>> {
         self.runs.iter().find(|run| Some(run.id) == self.shown)
     }

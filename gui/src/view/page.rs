@@ -16,8 +16,6 @@ pub enum Page {
     Export,
     /// Sweeps, and comparisons of algorithms.
     Experiments,
-    /// The expert panels.
-    Inspect,
 }
 
 impl Page {
@@ -33,7 +31,6 @@ impl Page {
             Page::Optimize => "Optimize",
             Page::Export => "Export",
             Page::Experiments => "Experiments",
-            Page::Inspect => "Inspect",
         }
     }
 }
@@ -44,14 +41,20 @@ pub enum Tab {
     /// The run on the service graph.
     #[default]
     Services,
-    /// The run on the map of hosts, also while it is in progress.
+    /// The run on the map of hosts, also while it is in progress, with time travel and forks.
     Hosts,
+    /// What happened when, and the chain of each incident.
+    Timeline,
     /// The phases of one fault, beside those of the compared run.
     OneFault,
     /// The error rate over time, and each change of the running configuration.
     Learning,
     /// All figures of the run.
     Figures,
+    /// The targets for healing, measured over several seeds of the model.
+    Scorecard,
+    /// Queries of what the nodes have counted.
+    Metrics,
     /// The review of the model.
     Risks,
     /// The user's script, beside its runs.
@@ -59,14 +62,44 @@ pub enum Tab {
 }
 
 impl Tab {
-    /// All, with their titles.
-    pub const ALL: [(Tab, &str); 7] = [
-        (Tab::Services, "Services"),
-        (Tab::Hosts, "Hosts"),
-        (Tab::OneFault, "One fault"),
-        (Tab::Learning, "Learning"),
-        (Tab::Figures, "Figures"),
-        (Tab::Risks, "Risks"),
-        (Tab::Policy, "Policy"),
+    /// The row of tabs.
+    pub const ROW: [Tab; 8] = [
+        Tab::Services,
+        Tab::Hosts,
+        Tab::Timeline,
+        Tab::OneFault,
+        Tab::Learning,
+        Tab::Figures,
+        Tab::Risks,
+        Tab::Policy,
     ];
+
+    /// The tabs that Figures offers besides its own figures.
+    pub const WITHIN_FIGURES: [Tab; 2] = [Tab::Scorecard, Tab::Metrics];
+
+    /// All tabs, those of the row first.
+    pub fn all() -> impl Iterator<Item = Tab> {
+        Tab::ROW.into_iter().chain(Tab::WITHIN_FIGURES)
+    }
+
+    /// The tab of the row that is marked while this one is shown.
+    pub fn in_row(self) -> Tab {
+        if Tab::WITHIN_FIGURES.contains(&self) { Tab::Figures } else { self }
+    }
+
+    /// Its name.
+    pub fn title(self) -> &'static str {
+        match self {
+            Tab::Services => "Services",
+            Tab::Hosts => "Hosts",
+            Tab::Timeline => "Timeline",
+            Tab::OneFault => "One fault",
+            Tab::Learning => "Learning",
+            Tab::Figures => "Figures",
+            Tab::Scorecard => "Scorecard",
+            Tab::Metrics => "Metrics",
+            Tab::Risks => "Risks",
+            Tab::Policy => "Policy",
+        }
+    }
 }

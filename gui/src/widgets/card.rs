@@ -71,6 +71,12 @@ pub fn note(ui: &mut Ui, note: &str) {
     }
 }
 
+/// Says that there is nothing to show, and what to do about it.
+pub fn absence(ui: &mut Ui, text: &str) {
+    ui.add_space(GAP);
+    ui.vertical_centered(|ui| ui.weak(text));
+}
+
 /// A checkbox that is filled while it is ticked.
 pub fn tick(ui: &mut Ui, mut is_on: bool, text: &str) -> Response {
     let colors = Colors::of(ui);

@@ -1,4 +1,4 @@
-//! Building blocks of panels.
+//! Building blocks of pages.
 
 pub mod card;
 pub mod chart;
@@ -18,7 +18,6 @@ pub mod save;
 pub mod scatter;
 pub mod seed;
 pub mod table;
-pub mod tiles;
 pub mod time_bar;
 pub mod time_charts;
 pub mod topology;

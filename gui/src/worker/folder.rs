@@ -135,11 +135,11 @@ pub fn look_near(desk: &Desk, near: &Path, built_in: Option<&Path>) {
     let nearest = fs::canonicalize(near)
         .ok()
         .and_then(|near| near.ancestors().find(|path| path.is_dir()).map(Path::to_owned));
-    let mut found = presets::ours().to_vec();
+    let mut found = Vec::new();
     let mut folders = Vec::new();
     if let Some(stacks) = stacks {
         match presets::load_folder(&stacks) {
-            Ok(more) => found.extend(more),
+            Ok(more) => found.extend(more.into_iter().filter_map(|preset| preset.path)),
             Err(error) => desk.show_error(format!("The presets cannot be read: {error}")),
         }
         folders.extend(
@@ -167,7 +167,7 @@ pub fn look_near(desk: &Desk, near: &Path, built_in: Option<&Path>) {
             _ => {}
         }
     }
-    desk.report(Report::Near { job: desk.job, presets: found, scenarios, campaigns });
+    desk.report(Report::Near { job: desk.job, stacks: found, scenarios, campaigns });
 }
 
 /// Files in a folder that may be scenarios, by name. A folder that cannot be read has none.

@@ -30,14 +30,12 @@ pub use folder::{
     write_table,
 };
 use hms_inputs::InputError;
-use hms_study::presets::Preset;
 pub use optimize::{Task, optimize, plan, read_other};
 pub use policy::{FileWatch, PolicyRequest, ScriptMistake, compare_policy};
 pub use travel::{Ask, Branch, Travel, restore};
 pub use trial::{Request, TRAVELS_MAX, check, run};
 
 use crate::command::Command;
-use crate::view::compare::Answer;
 use crate::view::draft::Model;
 use crate::view::exchange::{ExportRequest, Imported};
 use crate::view::live::Live;
@@ -86,19 +84,17 @@ pub enum Report {
     Folders(Vec<PathBuf>),
     /// This job has judged remedies.
     Fixed(u64, Box<Fixed>),
-    /// Configurations for comparison were read, and scenarios and campaigns were found.
+    /// Stack files, scenarios and campaigns were found.
     Near {
         /// The job that has looked for them.
         job: u64,
-        /// The configurations.
-        presets: Vec<Preset>,
+        /// The stack files.
+        stacks: Vec<PathBuf>,
         /// The scenarios.
         scenarios: Vec<PathBuf>,
         /// The campaigns of searches.
         campaigns: Vec<PathBuf>,
     },
-    /// Two runs were compared.
-    Compared(Box<Answer>),
     /// A query of metrics was answered.
     Queried(Box<QueryResult>),
     /// The scorecard was measured.

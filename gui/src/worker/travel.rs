@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::time::Instant as WallInstant;
 
 use hms_inspect::session::{Fork, Session, beliefs, flights, readings};
 use hms_machine::{Duration, Instant, NodeId};
@@ -96,7 +95,6 @@ fn serve(desk: &Desk, run: &Arc<RunView>, mut session: Session, asks: &Receiver<
                 }
             }
         }
-        let began = WallInstant::now();
         let found = match ask {
             Ask::Seek(instant, node) => session.seek(instant).map(|_| (node, Led::Asked)),
             Ask::Step(by, node) => step(&mut session, by).map(|event| (node, Led::Stepped(event))),
@@ -111,7 +109,7 @@ fn serve(desk: &Desk, run: &Arc<RunView>, mut session: Session, asks: &Receiver<
         };
         match found {
             Ok((node, led)) => {
-                desk.report(Report::Moment(Box::new(moment(run, &session, node, led, began))))
+                desk.report(Report::Moment(Box::new(moment(run, &session, node, led))))
             }
             Err(error) => desk.show_error(error.to_string()),
         }
@@ -191,13 +189,7 @@ fn step(session: &mut Session, by: i64) -> Result<Option<String>, RunError> {
 /// Readings of a node are shown so far back: as long as its stack keeps each second by default.
 const READINGS: Duration = Duration::from_secs(600);
 
-fn moment(
-    run: &RunView,
-    session: &Session,
-    node: Option<NodeId>,
-    led: Led,
-    began: WallInstant,
-) -> Moment {
+fn moment(run: &RunView, session: &Session, node: Option<NodeId>, led: Led) -> Moment {
     let world = session.present();
     let rows = session.rows();
     let begin = Instant::from_nanos(world.now().as_nanos().saturating_sub(READINGS.as_nanos()));
@@ -212,7 +204,6 @@ fn moment(
         cuts: cuts(world),
         flights: flights(world, FLIGHTS_MAX),
         led,
-        took: Duration::from_nanos(u64::try_from(began.elapsed().as_nanos()).unwrap_or(u64::MAX)),
     }
 }
 

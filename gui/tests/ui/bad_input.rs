@@ -91,7 +91,7 @@ fn a_draft_that_cannot_be_written_whole_leaves_its_file_as_it_was() {
 
 #[test]
 fn a_fork_into_the_past_is_refused_and_the_run_stays() {
-    let mut bench = crate::ui::bench::ran(crate::panels::Panel::Travel);
+    let mut bench = crate::ui::bench::ran(crate::view::page::Tab::Hosts);
     bench.state_mut().want(Command::Seek(hms_machine::Instant::from_nanos(8_000_000_000)));
     let early = format!(
         "{SCENARIO}\n[[fault]]\nkind = \"pause\"\nat = \"2s\"\nfor = \"1s\"\ntarget = {{ node = 1 \

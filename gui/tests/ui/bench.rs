@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use crate::app::{App, Options};
 use crate::command::{Command, Draft};
-use crate::panels::Panel;
 use crate::view::page::Page;
+use crate::view::page::Tab;
 use egui::accesskit::Role;
 use egui_kittest::Harness;
 use egui_kittest::kittest::Queryable;
@@ -25,7 +25,7 @@ pub(crate) type Bench = Harness<'static, App>;
 /// A scenario of ten seconds, with a crash and a partition.
 pub(crate) const SCENARIO: &str = include_str!("../small.toml");
 
-/// An app with the small scenario drafted, on the page Inspect.
+/// An app with the small scenario drafted, on the page Simulate.
 pub(crate) fn bench() -> Bench {
     bench_with(Options::default(), SCENARIO)
 }
@@ -34,7 +34,7 @@ pub(crate) fn bench_with(options: Options, scenario: &str) -> Bench {
     let mut app = App::new(options);
     app.want(Command::Edit(Draft::Scenario, scenario.to_owned()));
     if app.view.page == Page::Start {
-        app.want(Command::Focus(Panel::Timeline));
+        app.want(Command::ShowTab(Tab::Services));
     }
     window(app)
 }
@@ -136,20 +136,20 @@ fn wait_for(bench: &mut Bench, what: &str, mut done: impl FnMut(&App) -> bool) {
     }
 }
 
-/// An app in which the small scenario has been run, with a panel in front.
-pub(crate) fn ran(panel: Panel) -> Bench {
-    ran_with(Options::default(), panel)
+/// An app in which the small scenario has been run, with a tab in front.
+pub(crate) fn ran(tab: Tab) -> Bench {
+    ran_with(Options::default(), tab)
 }
 
-pub(crate) fn ran_with(options: Options, panel: Panel) -> Bench {
-    let mut bench = bench_with(Options { panel: Some(panel), ..options }, SCENARIO);
+pub(crate) fn ran_with(options: Options, tab: Tab) -> Bench {
+    let mut bench = bench_with(Options { tab: Some(tab), ..options }, SCENARIO);
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     bench.state_mut().want(Command::Run);
     until(&mut bench, "the run", |app| !app.view.runs.is_empty() && !app.is_busy());
     let arrived =
         |app: &App| app.view.moment.as_ref().is_some_and(|moment| moment.now == app.view.instant);
     until(&mut bench, "the world at its end", arrived);
-    bench.state_mut().want(Command::Focus(panel));
+    bench.state_mut().want(Command::ShowTab(tab));
     bench.run_steps(4);
     bench
 }
@@ -161,18 +161,16 @@ pub(crate) fn folder() -> (tempfile::TempDir, PathBuf) {
     (folder, path)
 }
 
-/// An app that shows a search, with this panel in front.
-pub(crate) fn searched(panel: Panel) -> (tempfile::TempDir, Bench) {
+/// An app that shows the evolution of a search.
+pub(crate) fn searched() -> (tempfile::TempDir, Bench) {
     let (guard, path) = folder();
     write_search(&path);
-    let options = Options { panel: Some(panel), exports: Some(path.clone()), ..Options::default() };
+    let options = Options { exports: Some(path.clone()), ..Options::default() };
     let mut bench = bench_with(options, SCENARIO);
     bench.state_mut().want(Command::Open(path));
-    let ready = |app: &App| {
-        app.view.search.is_some() && !app.view.presets.is_empty() && app.view.drafts.is_ready()
-    };
+    let ready = |app: &App| app.view.search.is_some() && app.view.drafts.is_ready();
     until(&mut bench, "the search", |app| ready(app) && !app.is_busy());
-    bench.state_mut().want(Command::Focus(panel));
+    bench.state_mut().want(Command::ShowEvolution(true));
     bench.run_steps(4);
     (guard, bench)
 }

@@ -28,7 +28,7 @@ fn built_in_files_are_offered_anywhere_and_edits_of_them_are_saved_elsewhere() {
     until(&mut bench, "the lists", |app| {
         app.view.campaigns.iter().any(|path| path.starts_with(&unpacked))
     });
-    assert!(bench.state().view.presets.iter().any(|preset| preset.name == "envoy"));
+    assert!(bench.state().view.stacks.iter().any(|stack| stack.ends_with("envoy.toml")));
     click(&mut bench, "File");
     bench.get_by_label("Choose a scenario").click_accesskit();
     bench.run_steps(4);

@@ -2,7 +2,7 @@
 
 use crate::app::Options;
 use crate::command::Command;
-use crate::panels::Panel;
+use crate::view::page::Tab;
 use egui::accesskit::{Role, Toggled};
 use egui::{Key, Modifiers};
 use egui_kittest::kittest::{NodeT, Queryable};
@@ -17,7 +17,7 @@ fn press(bench: &mut Bench, key: Key) {
 
 #[test]
 fn arrows_move_the_instant_in_the_lanes_and_by_less_after_plus() {
-    let mut bench = ran(Panel::Timeline);
+    let mut bench = ran(Tab::Timeline);
     bench.state_mut().want(Command::Seek(Instant::from_nanos(5_000_000_000)));
     bench.run_steps(2);
     bench.get_by_label("Swim lanes").focus();
@@ -32,7 +32,7 @@ fn arrows_move_the_instant_in_the_lanes_and_by_less_after_plus() {
 
 #[test]
 fn arrows_choose_a_host_on_the_map() {
-    let mut bench = ran(Panel::Live);
+    let mut bench = ran(Tab::Hosts);
     bench.get_all_by_label_contains("Cluster: ").next().expect("there is a map").focus();
     bench.run_steps(3);
     let mut chosen = Vec::new();
@@ -45,7 +45,7 @@ fn arrows_choose_a_host_on_the_map() {
 
 #[test]
 fn enter_opens_the_menu_that_saves_a_chart() {
-    let mut bench = ran(Panel::Live);
+    let mut bench = ran(Tab::Hosts);
     assert!(bench.query_by_label("Save as SVG…").is_none());
     bench.get_by_role_and_label(Role::Image, "Failed requests per second").focus();
     bench.run_steps(3);
@@ -57,7 +57,7 @@ fn enter_opens_the_menu_that_saves_a_chart() {
 
 #[test]
 fn a_curve_is_hidden_by_its_name() {
-    let mut bench = ran(Panel::Recovery);
+    let mut bench = ran(Tab::Figures);
     let shown = |bench: &Bench| {
         bench.get_by_role_and_label(Role::CheckBox, "failed").accesskit_node().toggled()
     };
@@ -68,11 +68,12 @@ fn a_curve_is_hidden_by_its_name() {
 }
 
 #[test]
-fn the_panel_in_front_is_reached_by_tab_from_its_digit() {
-    let mut bench = ran(Panel::Live);
-    bench.key_press_modifiers(Modifiers::ALT, Key::Num4);
+fn the_tab_in_front_is_reached_by_tab_from_its_digit() {
+    let mut bench = ran(Tab::Hosts);
+    bench.key_press_modifiers(Modifiers::ALT, Key::Num6);
     bench.run_steps(3);
-    let measure = |bench: &Bench| bench.get_by_label("Measure the drafted scenario").is_focused();
+    crate::ui::bench::click(&mut bench, "Scorecard");
+    let measure = |bench: &Bench| bench.get_by_label("Measure the model").is_focused();
     for _ in 0..200 {
         if measure(&bench) {
             return;
@@ -86,12 +87,19 @@ fn the_panel_in_front_is_reached_by_tab_from_its_digit() {
 fn tab_and_enter_lead_through_every_page() {
     let (_guard, results) = folder();
     let mut bench =
-        ran_with(Options { results: Some(results), ..Options::default() }, Panel::Timeline);
+        ran_with(Options { results: Some(results), ..Options::default() }, Tab::Timeline);
     let path = [
         "1 Model",
         "Self-healing stack",
         "All parameters",
         "2 Simulate",
+        "Hosts",
+        "Next event",
+        "Fork",
+        "Timeline",
+        "Rollouts",
+        "Figures",
+        "Metrics",
         "One fault",
         "Play",
         "Policy",

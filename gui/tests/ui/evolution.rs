@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use crate::app::Options;
 use crate::command::{Command, Draft};
-use crate::panels::Panel;
 use crate::view::search::{Pool, Search};
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
@@ -18,7 +17,7 @@ fn search(bench: &Bench) -> Arc<Search> {
 
 #[test]
 fn a_campaign_of_an_earlier_release_opens_with_its_verdict_and_its_winner_is_saved_and_run() {
-    let (guard, mut bench) = searched(Panel::Evolution);
+    let (guard, mut bench) = searched();
     // Those releases did not write these files.
     for file in [hms_search::RESULT_FILE, "search.toml"] {
         std::fs::remove_file(guard.path().join(file)).unwrap();
@@ -48,7 +47,7 @@ fn evolution(bench: &Bench) -> Evolution {
 
 #[test]
 fn the_lineage_of_the_leader_has_its_changes_and_the_values_of_the_convergence() {
-    let (_guard, mut bench) = searched(Panel::Evolution);
+    let (_guard, mut bench) = searched();
     let (tree, search) = (evolution(&bench), search(&bench));
     let leader = &tree.candidates[tree.leader];
     bench.get_by_label(&format!("How candidate {} came about", leader.row));
@@ -79,7 +78,7 @@ fn the_lineage_of_the_leader_has_its_changes_and_the_values_of_the_convergence()
 
 #[test]
 fn a_candidate_is_selected_by_its_reason_or_by_keyboard_and_taken_into_the_model_as_a_whole() {
-    let (_guard, mut bench) = searched(Panel::Evolution);
+    let (_guard, mut bench) = searched();
     let search = search(&bench);
     let view = &bench.state().view;
     let (reason, dropped) =
@@ -109,7 +108,7 @@ fn a_candidate_is_selected_by_its_reason_or_by_keyboard_and_taken_into_the_model
 
 #[test]
 fn edits_of_the_stack_are_not_lost_to_a_candidate_and_another_candidate_may_follow() {
-    let (_guard, mut bench) = searched(Panel::Evolution);
+    let (_guard, mut bench) = searched();
     let search = search(&bench);
     let stack = |row| Command::Adopt(Box::new(search.stack(Pool::All, row).unwrap()));
     bench.state_mut().want(stack(0));

@@ -1,25 +1,25 @@
-//! Whatever is on screen as plot or table can be saved, from its panel.
+//! Whatever is on screen as plot or table can be saved, from its tab.
 
 use std::path::{Path, PathBuf};
 
 use crate::app::Options;
 use crate::command::Command;
-use crate::panels::Panel;
+use crate::view::page::Tab;
 use egui::accesskit::Role;
 use egui_kittest::kittest::{NodeT, Queryable};
 
 use crate::ui::bench::{ANIMATION, Bench, SCENARIO, bench_with, folder, searched, until};
 
 /// An app in which the small scenario was run twice, which saves into a folder.
-fn saving(panel: Panel) -> (tempfile::TempDir, Bench, PathBuf) {
+fn saving(tab: Tab) -> (tempfile::TempDir, Bench, PathBuf) {
     let (guard, path) = folder();
-    let options = Options { panel: Some(panel), exports: Some(path.clone()), ..Options::default() };
+    let options = Options { tab: Some(tab), exports: Some(path.clone()), ..Options::default() };
     let mut bench = bench_with(options, SCENARIO);
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     bench.state_mut().want(Command::Replicates(2));
     bench.state_mut().want(Command::Run);
     until(&mut bench, "the runs", |app| app.view.runs.len() == 2 && !app.is_busy());
-    bench.state_mut().want(Command::Focus(panel));
+    bench.state_mut().want(Command::ShowTab(tab));
     bench.run_steps(4);
     (guard, bench, path)
 }
@@ -76,7 +76,7 @@ fn check(folder: &Path, pngs: usize, svgs: usize, tables: usize) {
 
 #[test]
 fn from_the_timeline() {
-    let (_guard, mut bench, path) = saving(Panel::Timeline);
+    let (_guard, mut bench, path) = saving(Tab::Timeline);
     bench.get_by_label("Swim lanes").click_secondary();
     bench.run_steps(4);
     bench.get_by_label("Save the timeline as PNG…").click_accesskit();
@@ -88,13 +88,15 @@ fn from_the_timeline() {
 
 #[test]
 fn from_time_travel_and_the_chain_of_an_incident() {
-    let (_guard, mut bench, path) = saving(Panel::Timeline);
+    let (_guard, mut bench, path) = saving(Tab::Timeline);
     bench.state_mut().want(Command::SelectIncident(Some(0)));
     bench.state_mut().want(Command::SelectNode(Some(hms_machine::NodeId(1))));
     until(&mut bench, "its beliefs", |app| {
         app.view.moment.as_ref().is_some_and(|moment| moment.beliefs.is_some())
     });
     save_table(&mut bench, "Save chain");
+    bench.state_mut().want(Command::ShowTab(Tab::Hosts));
+    bench.run_steps(4);
     save_table(&mut bench, "Save peers");
     check(&path, 0, 0, 2);
     assert!(
@@ -111,7 +113,7 @@ fn from_time_travel_and_the_chain_of_an_incident() {
 
 #[test]
 fn from_recovery() {
-    let (_guard, mut bench, path) = saving(Panel::Recovery);
+    let (_guard, mut bench, path) = saving(Tab::Figures);
     save_plot(
         &mut bench,
         "Cumulative distribution: time to restore service: fault to normal service",
@@ -124,16 +126,8 @@ fn from_recovery() {
 }
 
 #[test]
-fn from_compare() {
-    let (_guard, mut bench, path) = saving(Panel::Compare);
-    until(&mut bench, "the comparison", |app| app.view.comparison.is_some());
-    save_table(&mut bench, "Save comparison");
-    check(&path, 0, 0, 1);
-}
-
-#[test]
 fn from_the_scorecard() {
-    let (_guard, mut bench, path) = saving(Panel::Scorecard);
+    let (_guard, mut bench, path) = saving(Tab::Scorecard);
     bench.state_mut().want(Command::Measure(1));
     until(&mut bench, "the scorecard", |app| app.view.scorecard.is_some() && !app.is_busy());
     save_table(&mut bench, "Save scorecard");
@@ -143,7 +137,7 @@ fn from_the_scorecard() {
 
 #[test]
 fn from_evolution() {
-    let (guard, mut bench) = searched(Panel::Evolution);
+    let (guard, mut bench) = searched();
     // The folder of the search has tables of its own.
     let before = files(guard.path(), "parquet").len();
     for entry in ["Save as PNG…", "Save as CSV…", "Save as Parquet…"] {
@@ -154,17 +148,8 @@ fn from_evolution() {
 }
 
 #[test]
-fn from_configurations() {
-    let (_guard, mut bench, path) = saving(Panel::History);
-    // The two runs have different seeds.
-    save_table(&mut bench, "Save changes");
-    check(&path, 0, 0, 1);
-    assert!(String::from_utf8_lossy(&files(&path, "csv")[0]).contains("seed,1,2"));
-}
-
-#[test]
 fn a_run_that_is_kept_is_listed_once_and_comes_from_its_folder() {
-    let (_guard, mut bench, path) = saving(Panel::Recovery);
+    let (_guard, mut bench, path) = saving(Tab::Figures);
     bench.state_mut().want(Command::Keep);
     until(&mut bench, "the folder", |app| {
         app.view.run().is_some_and(|run| run.folder.is_some()) && !app.is_busy()
@@ -176,7 +161,7 @@ fn a_run_that_is_kept_is_listed_once_and_comes_from_its_folder() {
 
 #[test]
 fn a_table_of_a_run_without_a_folder_says_what_to_do() {
-    let (_guard, mut bench, _path) = saving(Panel::Recovery);
+    let (_guard, mut bench, _path) = saving(Tab::Figures);
     bench
         .state_mut()
         .want(Command::ExportTable(hms_results::Table::Events, hms_results::export::Format::Csv));

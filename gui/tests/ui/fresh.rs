@@ -1,11 +1,9 @@
-//! Folders of a search, a sweep and a run, made by the lab as the commands do.
+//! Folders of a search and a sweep, made by the lab as the commands do.
 
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use hms_inputs::Inputs;
 use hms_lab::evolve;
-use hms_machine::Seed;
 use hms_results::Build;
 use hms_search::Baselines;
 use hms_search::SearchPlan;
@@ -99,13 +97,4 @@ pub(crate) fn sweep() -> TempDir {
     assert!(sweep.run(&missing, 0, &|_| true).unwrap_or_else(|error| panic!("{error}")));
     drop(sweep);
     folder
-}
-
-/// Writes the results of the small scenario with this stack and seed.
-pub(crate) fn write_run(to: &Path, stack: &str, seed: u64) {
-    let inputs =
-        Inputs::from_edited(SCENARIO, stack, Path::new(""), Seed(seed), Default::default());
-    let inputs = inputs.unwrap_or_else(|error| panic!("{error}"));
-    let outcome = inputs.trial().run().expect("the small scenario runs");
-    hms_results::write(to, &inputs, &outcome, &Build::default()).expect("a step of the test");
 }

@@ -1,31 +1,22 @@
-//! What is kept between starts: layout, theme, and drafts with edits that no file has.
+//! What is kept between starts: the theme, and drafts with edits that no file has.
 
 use crate::app::{App, Options};
 use crate::command::{Command, Draft};
-use crate::panels::Panel;
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
 
 use crate::ui::bench::{SCENARIO, bench, click, press, settle, window};
 
 #[test]
-fn what_was_arranged_and_edited_is_there_again_at_the_next_start() {
+fn what_was_edited_is_there_again_at_the_next_start() {
     let mut bench = bench();
     let edited = format!("{SCENARIO}\n# an edit that no file has");
     bench.state_mut().want(Command::Edit(Draft::Scenario, edited.clone()));
-    bench.state_mut().want(Command::Focus(Panel::Scorecard));
     bench.run_steps(3);
     let saved = bench.state().saved().expect("it takes no screenshot");
     let app = App::from_saved(Options::default(), Some(&saved));
     assert_eq!(app.view.drafts.scenario.text, edited);
     assert!(app.view.drafts.scenario.is_edited());
-    let mut again = egui_kittest::Harness::builder()
-        .with_size([1280.0, 800.0])
-        .build_ui_state(|ui, app: &mut App| app.frame(ui), app);
-    again.run_steps(3);
-    again.get_by_label("Inspect").click();
-    again.run_steps(3);
-    again.get_by_label("Measure the drafted scenario");
 }
 
 #[test]
@@ -58,15 +49,17 @@ fn saved_settings_that_cannot_be_read_are_ignored() {
 }
 
 #[test]
-fn a_layout_with_a_panel_of_an_earlier_release_loses_no_edits() {
-    let saved = bench().state().saved().expect("it takes no screenshot");
-    assert!(saved.contains("Pane(Metrics)"));
-    let saved = saved.replace("Pane(Metrics)", "Pane(Launch)");
-    let mut again = window(App::from_saved(Options::default(), Some(&saved)));
+fn the_state_of_release_0_6_with_its_layout_of_panels_loses_nothing_else() {
+    let saved = include_str!("../state-0.6.ron");
+    assert!(saved.contains("Pane(Compare)"));
+
+    let mut again = window(App::from_saved(Options::default(), Some(saved)));
     settle(&mut again);
-    click(&mut again, "Inspect");
-    assert!(again.query_by_label("Launch").is_none());
-    assert_eq!(again.state().view.drafts.scenario.text, SCENARIO);
+
+    let view = &again.state().view;
+    assert_eq!(view.drafts.stack.text, "version = 1\n# an edit that no file has");
+    assert_eq!((view.drafts.seed, again.ctx.theme()), (77, egui::Theme::Light));
+    again.get_by_label("1 Model");
 }
 
 #[test]

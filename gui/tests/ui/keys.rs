@@ -2,8 +2,7 @@
 
 use crate::command::Command;
 use crate::palette::actions;
-use crate::panels::Panel;
-use crate::view::page::Page;
+use crate::view::page::{Page, Tab};
 use egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
 
@@ -22,19 +21,16 @@ const DIGITS: [Key; 9] = [
 ];
 
 #[test]
-fn each_panel_has_a_digit_that_brings_it_to_the_front() {
+fn each_tab_has_a_digit_that_brings_it_to_the_front() {
     let mut bench = bench();
-    let shows = [
-        (Panel::Compare, "No run to compare."),
-        (Panel::Scorecard, "compares the results with their targets"),
-        (Panel::History, "No run yet."),
-    ];
-    for (panel, text) in shows {
-        let place = Panel::ALL.iter().position(|known| *known == panel).unwrap();
-        bench.key_press_modifiers(Modifiers::ALT, DIGITS[place]);
+    for (tab, digit) in Tab::ROW.into_iter().zip(DIGITS) {
+        bench.state_mut().want(Command::Go(Page::Model));
+        bench.key_press_modifiers(Modifiers::ALT, digit);
         bench.run_steps(4);
-        assert!(bench.get_all_by_label_contains(text).next().is_some(), "{panel:?}");
+        assert_eq!((bench.state().view.page, bench.state().view.tab), (Page::Simulate, tab));
     }
+
+    bench.state_mut().want(Command::Go(Page::Model));
     bench.key_press_modifiers(Modifiers::COMMAND, Key::Num2);
     bench.run_steps(2);
     assert_eq!(bench.state().view.page, Page::Simulate);
@@ -56,7 +52,7 @@ fn keys_run_pause_and_cancel() {
 
 #[test]
 fn keys_step_through_events() {
-    let mut bench = ran(Panel::Travel);
+    let mut bench = ran(Tab::Hosts);
     bench.state_mut().want(Command::Seek(hms_machine::Instant::from_nanos(5_000_000_000)));
     until(&mut bench, "the moment", |app| {
         app.view
@@ -81,15 +77,15 @@ fn the_palette_is_walked_by_arrows_and_left_by_escape() {
     bench.run_steps(3);
     bench.get_by_label("Find a command").type_text("show ");
     bench.run_steps(3);
-    // Panels are listed in their order.
-    for _ in 0..Panel::ALL.iter().position(|panel| *panel == Panel::Compare).unwrap() {
+    // Tabs are listed in their order.
+    for _ in 0..Tab::all().position(|tab| tab == Tab::Scorecard).unwrap() {
         bench.key_press(Key::ArrowDown);
         bench.run_steps(2);
     }
     bench.key_press(Key::Enter);
     bench.run_steps(4);
     assert!(bench.query_by_label("Find a command").is_none());
-    bench.get_by_label_contains("No run to compare.");
+    bench.get_by_label_contains("compares the results with their targets");
     bench.key_press_modifiers(Modifiers::COMMAND, Key::K);
     bench.run_steps(3);
     bench.key_press(Key::Escape);

@@ -2,7 +2,7 @@
 
 use crate::app::{App, Options};
 use crate::command::Command;
-use crate::panels::Panel;
+use crate::view::page::Tab;
 use egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
 
@@ -10,7 +10,7 @@ use crate::ui::bench::{ran, until};
 
 #[test]
 fn quitting_asks_when_a_fork_would_be_lost_and_staying_loses_nothing() {
-    let mut bench = ran(Panel::Travel);
+    let mut bench = ran(Tab::Hosts);
     bench.state_mut().want(Command::Seek(hms_machine::Instant::from_nanos(4_000_000_000)));
     bench.state_mut().want(Command::Fork { scenario: None, stack: None });
     until(&mut bench, "the fork", |app| app.view.runs.len() == 2 && !app.is_busy());
@@ -25,7 +25,7 @@ fn quitting_asks_when_a_fork_would_be_lost_and_staying_loses_nothing() {
 
 #[test]
 fn quitting_asks_nothing_when_everything_can_be_had_again() {
-    let mut bench = ran(Panel::Travel);
+    let mut bench = ran(Tab::Hosts);
     bench.key_press_modifiers(Modifiers::COMMAND, Key::Q);
     bench.run_steps(3);
     assert!(bench.query_by_label("Quit and lose this?").is_none());
@@ -33,7 +33,7 @@ fn quitting_asks_nothing_when_everything_can_be_had_again() {
 
 #[test]
 fn a_recent_run_is_had_again_after_a_restart_as_it_was() {
-    let bench = ran(Panel::Live);
+    let bench = ran(Tab::Hosts);
     let hash = bench.state().view.run().unwrap().chronicle.hash.clone();
     let saved = bench.state().saved().expect("it takes no screenshot");
     let app = App::from_saved(Options::default(), Some(&saved));

@@ -2,14 +2,14 @@
 
 use crate::app::Options;
 use crate::command::Command;
-use crate::panels::Panel;
+use crate::view::page::Tab;
 use egui_kittest::kittest::Queryable;
 
 use crate::ui::bench::{SCENARIO, bench_with, ran, until};
 
 #[test]
 fn every_example_has_a_result_and_a_wrong_query_is_explained() {
-    let mut bench = ran(Panel::Metrics);
+    let mut bench = ran(Tab::Metrics);
     for title in [
         "Attempts by outcome (1/s)",
         "Latency p99 (s)",
@@ -38,7 +38,7 @@ fn a_push_that_is_refused_has_a_lane_and_a_row_with_its_name() {
     let push = "[[fault]]\nname = \"per cent\"\nkind = \"push\"\nat = \"2s\"\nflaw = \
         \"out_of_range\"\nset = { breaker.failure_ratio = 50 }\n";
     let mut bench = bench_with(
-        Options { panel: Some(Panel::History), ..Options::default() },
+        Options { tab: Some(Tab::Timeline), ..Options::default() },
         &format!("{SCENARIO}{push}"),
     );
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
@@ -46,13 +46,12 @@ fn a_push_that_is_refused_has_a_lane_and_a_row_with_its_name() {
     until(&mut bench, "the run", |app| !app.view.runs.is_empty() && !app.is_busy());
     assert!(bench.state().view.runs[0].lanes.iter().any(|lane| lane.name == "rollouts"));
     let named = bench.query_all_by_label("per cent").count();
-    bench.get_by_label("Rollouts of the run").click_accesskit();
+    bench.get_by_label("Rollouts").click_accesskit();
     bench.run_steps(4);
     bench.get_by_label("refused");
     bench.get_by_label("invalid");
     assert!(bench.query_all_by_label("per cent").count() > named);
-    bench.state_mut().want(Command::Focus(Panel::Timeline));
+    bench.get_by_label("Incidents (3)").click_accesskit();
     bench.run_steps(4);
-    bench.get_by_label("Incidents (3)");
     bench.get_by_label("push: per cent");
 }

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::command::Command;
-use crate::view::page::Page;
+use crate::view::page::{Page, Tab};
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
 use hms_inputs::{Inputs, Paths};
@@ -236,11 +236,17 @@ fn no_page_asks_for_another_frame_when_nothing_happens() {
     let (_folder, mut bench) = new_user();
     settle(&mut bench);
     click(&mut bench, "Draw a system");
-    for page in Page::STEPS.into_iter().chain([Page::Experiments, Page::Inspect, Page::Start]) {
+    for page in Page::STEPS.into_iter().chain([Page::Experiments, Page::Start]) {
         bench.state_mut().want(Command::Go(page));
         settle(&mut bench);
         bench.remove_cursor();
         // It draws until no repaint is requested, and fails if that does not happen.
         bench.try_run().unwrap_or_else(|error| panic!("{page:?}: {error}"));
+    }
+
+    for tab in [Tab::Hosts, Tab::Timeline, Tab::Figures, Tab::Scorecard, Tab::Metrics] {
+        bench.state_mut().want(Command::ShowTab(tab));
+        settle(&mut bench);
+        bench.try_run().unwrap_or_else(|error| panic!("{tab:?}: {error}"));
     }
 }

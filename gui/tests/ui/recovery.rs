@@ -3,8 +3,8 @@
 
 use crate::app::Options;
 use crate::command::Command;
-use crate::panels::Panel;
 use crate::ui::bench::{ANIMATION, click, new_user, settle};
+use crate::view::page::Tab;
 use egui_kittest::kittest::Queryable;
 use hms_machine::format::counted;
 use hms_trial::Subject;
@@ -22,7 +22,7 @@ fn failing() -> String {
 
 /// Looks at Recovery: the reasons, and both objectives with their verdicts.
 fn look(bench: &mut Bench) {
-    bench.state_mut().want(Command::Focus(Panel::Recovery));
+    bench.state_mut().want(Command::ShowTab(Tab::Figures));
     bench.run_steps(4);
     for name in ["all are answered", "some are answered"] {
         bench.get_by_label(name);
@@ -47,7 +47,7 @@ fn look(bench: &mut Bench) {
 fn a_run_says_why_requests_failed_and_whether_it_met_its_slos() {
     let (_guard, path) = folder();
     let options =
-        Options { panel: Some(Panel::Recovery), exports: Some(path.clone()), ..Options::default() };
+        Options { tab: Some(Tab::Figures), exports: Some(path.clone()), ..Options::default() };
     let mut bench = bench_with(options, &failing());
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     bench.state_mut().want(Command::Run);
@@ -83,8 +83,7 @@ fn a_stored_run_says_it_as_well() {
     let outcome = inputs.trial().run().expect("the scenario runs");
     hms_results::write(&path.join("run"), &inputs, &outcome, &hms_results::Build::default())
         .unwrap();
-    let mut bench =
-        bench_with(Options { panel: Some(Panel::Recovery), ..Options::default() }, SCENARIO);
+    let mut bench = bench_with(Options { tab: Some(Tab::Figures), ..Options::default() }, SCENARIO);
     bench.state_mut().want(Command::Open(path.join("run")));
     until(&mut bench, "the run", |app| !app.view.runs.is_empty() && !app.is_busy());
     look(&mut bench);
@@ -92,7 +91,7 @@ fn a_stored_run_says_it_as_well() {
 
 #[test]
 fn where_no_request_failed_it_says_so() {
-    let bench = ran(Panel::Recovery);
+    let bench = ran(Tab::Figures);
     let failed = bench.state().view.run().expect("a run is shown").failed_requests();
     assert_eq!(failed, 0, "the replicas that are left answer");
     bench.get_by_label("No request failed");
@@ -106,7 +105,7 @@ fn a_run_has_the_reason_and_the_times_to_detect_of_the_command() {
     let chronicle = bench.state().view.run().unwrap().chronicle.clone();
     let diagnosis = chronicle.inputs.trial().run().unwrap().diagnosis(chronicle.inputs.scenario());
     bench.get_by_label(&format!("Why: {}", diagnosis.unwrap().sentence));
-    click(&mut bench, "Inspect");
+    click(&mut bench, "Timeline");
     assert_eq!(
         chronicle.episodes[2].detection_seconds, None,
         "no objective counts so short a stall"

@@ -1,8 +1,8 @@
 //! A run that is watched: its end stays on screen, and it can be played, changed and compared.
 
 use crate::command::Command;
-use crate::panels::Panel;
 use crate::view::injection::Injection;
+use crate::view::page::Tab;
 use egui_kittest::kittest::Queryable;
 use hms_machine::{Instant, NodeId};
 
@@ -15,6 +15,7 @@ const fn at(millis: u64) -> Instant {
 #[test]
 fn a_run_stays_on_screen_at_a_fault_and_can_be_played_again() {
     let mut bench = bench();
+    bench.state_mut().want(Command::ShowTab(Tab::Hosts));
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     bench.state_mut().want(Command::Run);
     until(&mut bench, "the run", |app| !app.view.runs.is_empty() && !app.is_busy());
@@ -36,7 +37,7 @@ fn a_run_stays_on_screen_at_a_fault_and_can_be_played_again() {
 
 #[test]
 fn a_host_that_is_broken_by_click_is_down_in_a_fork() {
-    let mut bench = ran(Panel::Live);
+    let mut bench = ran(Tab::Hosts);
     bench.state_mut().want(Command::SelectNode(Some(NodeId(1))));
     bench.state_mut().want(Command::Seek(at(2_000)));
     bench.run_steps(4);
@@ -58,7 +59,7 @@ fn a_host_that_is_broken_by_click_is_down_in_a_fork() {
 
 #[test]
 fn a_host_can_be_broken_at_the_end_of_a_run() {
-    let mut bench = ran(Panel::Live);
+    let mut bench = ran(Tab::Hosts);
     bench.state_mut().want(Command::SelectNode(Some(NodeId(1))));
     bench.state_mut().want(Command::Seek(at(10_000)));
     bench.run_steps(4);
@@ -85,11 +86,11 @@ fn a_run_in_progress_ends_before_a_host_is_cut_off_in_its_fork() {
 
 #[test]
 fn the_same_faults_without_healing_are_compared_with_the_run() {
-    let mut bench = ran(Panel::Timeline);
+    let mut bench = ran(Tab::Services);
     bench.get_by_label("Same faults without healing").click();
     bench.step();
     until(&mut bench, "the comparison", |app| {
-        app.view.runs.len() == 2 && app.view.comparison.is_some() && !app.is_busy()
+        app.view.runs.len() == 2 && app.view.overlaid().is_some() && !app.is_busy()
     });
     let runs = &bench.state().view.runs;
     let crash = |run: usize| &runs[run].chronicle.episodes[0];
@@ -114,7 +115,7 @@ fn the_same_faults_without_healing_are_compared_with_the_run() {
 fn a_stored_run_has_its_instants_restored_before_it_is_forked() {
     use hms_results::{Build, write};
     let (_guard, path) = crate::ui::bench::folder();
-    let mut bench = ran(Panel::Live);
+    let mut bench = ran(Tab::Hosts);
     let inputs = bench.state().view.run().unwrap().chronicle.inputs.clone();
     write(&path.join("run"), &inputs, &inputs.trial().run().unwrap(), &Build::default()).unwrap();
     bench.state_mut().want(Command::Open(path.join("run")));

@@ -8,10 +8,10 @@ use hms_inspect::session::PhaseKind;
 use hms_machine::Instant;
 use hms_search::time_text;
 
+use super::state::StateCache;
 use crate::command::Command;
 use crate::figures::SERVED;
 use crate::pages::headline;
-use crate::panels::StateCache;
 use crate::theme::{Colors, GAP, Size, bold, regular};
 use crate::view::fault::{self, Lane, OneFault};
 use crate::view::optimization::Optimization;

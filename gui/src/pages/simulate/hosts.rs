@@ -139,7 +139,7 @@ fn requests(intervals: &[(Instant, Requests)], subtitle: String) -> Chart {
     chart(curves.map(|(name, points)| (name.to_owned(), points)).into(), subtitle)
 }
 
-/// The same of a run that has ended, thinned to the width of the panel.
+/// The same of a run that has ended, thinned to the width of its card.
 pub(super) fn requests_of(ui: &Ui, run: &RunView) -> Chart {
     let every = run.chronicle.inputs.scenario().run.sample_every.as_secs_f64().max(1e-9);
     let columns =

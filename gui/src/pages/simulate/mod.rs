@@ -5,16 +5,21 @@ mod figures;
 mod hosts;
 mod learning;
 mod policy;
+mod state;
+mod timeline;
+mod travel;
+mod words;
 
 use egui::{
     Align, ComboBox, DragValue, Label, Layout, Rect, RichText, ScrollArea, Ui, UiBuilder, vec2,
 };
 
+use self::state::StateCache;
+use self::travel::injection_ui;
 use super::risks::RisksView;
 use super::settings::{ANOTHER_EPISODE, Settings, episode_sentence, inject_menu, start_of_fault};
 use super::{headline, notice, side_width, warn};
 use crate::command::Command;
-use crate::panels::{StateCache, injection_ui, without_healing_ui};
 use crate::theme::{Colors, GAP, Size, bold};
 use crate::view::View;
 use crate::view::graph::status::Status;
@@ -42,6 +47,8 @@ pub(super) struct SimulatePage {
     settings: Settings,
     risks: RisksView,
     policy: policy::PolicyView,
+    timeline: timeline::TimelineView,
+    travel: travel::TravelView,
 }
 
 impl SimulatePage {
@@ -54,6 +61,11 @@ impl SimulatePage {
         if view.tab == Tab::Policy {
             return self.policy.ui(ui, area, view, commands);
         }
+        if view.tab == Tab::Scorecard {
+            let area = headline(ui, area, "Does the model meet the targets for healing?");
+            return self.figures.ui(&mut card(ui, area, "figures"), view, commands);
+        }
+
         if let Some(live) =
             view.live.as_ref().filter(|_| view.tab == Tab::Hosts || view.run().is_none())
         {
@@ -65,10 +77,11 @@ impl SimulatePage {
         }
         let area = headline(ui, area, view.sentence().unwrap_or_default());
         let area = warn_of_run(ui, area, run);
-        if view.tab == Tab::Figures {
-            let mut card = card(ui, area, "figures");
-            card.horizontal(|ui| tabs_ui(ui, view, commands));
-            return self.figures.ui(&mut card, run, view, commands);
+        if view.tab.in_row() == Tab::Figures {
+            return self.figures.ui(&mut card(ui, area, "figures"), view, commands);
+        }
+        if view.tab == Tab::Timeline {
+            return self.timeline.ui(ui, area, run, view, commands);
         }
         if view.tab == Tab::Learning {
             let (curve, changes) = split_top(area, (0.6 * area.height()).round());
@@ -77,14 +90,22 @@ impl SimulatePage {
             learning::curve_ui(&mut curve, run, view, commands);
             return learning::changes_ui(&mut card(ui, changes, "changes"), run);
         }
+
         let [map, side, charts] = places(area);
         self.map_ui(&mut card(ui, map, "map"), run, view, commands);
-        let (first, side) = split_top(side, TILE_HEIGHT);
-        let (second, side) = split_top(side, TILE_HEIGHT);
-        for (rect, figure) in [first, second].into_iter().flat_map(columns::<2>).zip(&run.figures) {
-            tile(ui, rect, figure);
+        if view.tab == Tab::Hosts {
+            let state = self.state.at(run, view);
+            self.travel.ui(&mut card(ui, side, "side"), run, &state, view, commands);
+        } else {
+            let (first, side) = split_top(side, TILE_HEIGHT);
+            let (second, side) = split_top(side, TILE_HEIGHT);
+            for (rect, figure) in
+                [first, second].into_iter().flat_map(columns::<2>).zip(&run.figures)
+            {
+                tile(ui, rect, figure);
+            }
+            self.side_ui(&mut card(ui, side, "side"), run, view, commands);
         }
-        self.side_ui(&mut card(ui, side, "side"), run, view, commands);
 
         let mut charts = card(ui, charts, "charts");
         let (above, bar) = charts
@@ -102,7 +123,7 @@ impl SimulatePage {
         ui.horizontal(|ui| {
             tabs_ui(ui, view, commands);
             ui.with_layout(Layout::right_to_left(Align::Center), |ui| match view.restoring {
-                _ if view.tab == Tab::Hosts => _ = ui.label(small("Click a host to break it.")),
+                _ if view.tab == Tab::Hosts => _ = ui.label(small("Click a host to choose it.")),
                 _ if run.flow.get().is_some() => {
                     _ = ui.label(small("width: traffic    color: errors"))
                 }
@@ -146,14 +167,6 @@ impl SimulatePage {
     fn side_ui(&mut self, ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
         if let Some(live) = &view.live {
             return hosts::progress_ui(ui, live, view, commands);
-        }
-        if view.tab == Tab::Hosts {
-            title(ui, "Break a host", "");
-            ui.label(small(
-                "The run continues from this instant as a fork. The model stays as it is.",
-            ));
-            injection_ui(ui, &run.chronicle.topology, view.node, commands);
-            return topology::messages_legend(ui);
         }
         let Some(model) = view.drafts.model.as_ref().filter(|_| view.shows_run_of_draft()) else {
             title(ui, "Another scenario", "");
@@ -219,10 +232,40 @@ fn places(area: Rect) -> [Rect; 3] {
 }
 
 fn tabs_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
-    for (shown, name) in Tab::ALL {
-        if tab(ui, name, view.tab == shown).clicked() {
+    for shown in Tab::ROW {
+        if tab(ui, shown.title(), view.tab.in_row() == shown).clicked() {
             commands.push(Command::ShowTab(shown));
         }
+    }
+}
+
+/// The choice among the runs of this window, if there are several.
+fn run_menu_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    let Some(shown) = view.run().filter(|_| view.runs.len() > 1) else { return };
+
+    ui.menu_button("Other runs", |ui| {
+        ScrollArea::vertical().max_height(400.0).show(ui, |ui| {
+            for run in view.runs.iter().rev() {
+                let name = format!("run {}: {}", run.id.0, run.label);
+                if ui.selectable_label(run.id == shown.id, name).clicked() {
+                    commands.push(Command::Show(run.id));
+                }
+            }
+        });
+        ui.separator();
+        if ui.button("Close this run").clicked() {
+            commands.push(Command::Close(shown.id));
+        }
+    });
+}
+
+/// The button that runs the faults of a run without any self-healing.
+fn without_healing_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
+    let is_possible = !run.chronicle.episodes.is_empty() && view.live.is_none();
+    let help = "Runs the same scenario and seed with the stack `off`, and compares the two.";
+    let button = egui::Button::new("Same faults without healing");
+    if ui.add_enabled(is_possible, button).on_hover_text(help).clicked() {
+        commands.push(Command::WithoutHealing);
     }
 }
 
@@ -288,7 +331,10 @@ fn run_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) 
             reason.service
         ));
     }
-    without_healing_ui(ui, run, view, commands);
+    ui.horizontal(|ui| {
+        without_healing_ui(ui, run, view, commands);
+        run_menu_ui(ui, view, commands);
+    });
     if !run.assumptions.is_empty() {
         ui.collapsing("Assumed in this run", |ui| {
             for assumed in &run.assumptions {

@@ -23,7 +23,7 @@ use crate::widgets::editor::Editor;
 use crate::widgets::{keys, legend};
 
 /// The runs need room for the row of tabs.
-const RUNS_WIDTH: f32 = 540.0;
+const RUNS_WIDTH: f32 = 616.0;
 const FIGURES_HEIGHT: f32 = 172.0;
 const SEED_WIDTH: f32 = 58.0;
 const RATE_WIDTH: f32 = 52.0;

@@ -1,12 +1,12 @@
 //! The four main figures of a run, beside their SLOs.
 
 use hms_inspect::session::Chronicle;
-use hms_scenario::model::{SloGoal, SloScope};
+use hms_scenario::model::{Slo, SloGoal, SloScope};
 use hms_search::{percent, time_text};
 use hms_study::scorecard::promised;
-use hms_trial::ObjectiveKind;
+use hms_trial::{ObjectiveKind, Unit};
 
-use crate::figures::{NOTHING, meaning};
+use crate::figures::{NOTHING, figure, meaning};
 
 /// A figure on a tile.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -89,16 +89,66 @@ pub(super) fn figures(chronicle: &Chronicle) -> [Figure; 4] {
                 restore.help +=
                     &format!(" The SLO judges the longest outage: {}.", time_text(value));
             }
-            // The others are in the panel Recovery.
+            // The others are in the tab Figures.
             SloGoal::SuccessRate { .. } | SloGoal::Latency { .. } | SloGoal::Outage { .. } => {}
         }
     }
     [errors, latency, detection, restore]
 }
 
+/// The SLOs of the scenario, each with its value in the run.
+pub(super) fn slos(chronicle: &Chronicle) -> Vec<Figure> {
+    let slos = chronicle.inputs.scenario().slos.iter().zip(&chronicle.slos);
+    slos.map(|(slo, value)| Figure::of_slo(slo, *value)).collect()
+}
+
 impl Figure {
+    /// An SLO with its value, which is `None` if there was nothing to measure.
+    fn of_slo(slo: &Slo, value: Option<f64>) -> Figure {
+        let (unit, what) = match slo.goal {
+            SloGoal::SuccessRate { .. } => (Unit::Ratio, "the success rate"),
+            SloGoal::Latency { .. } => (Unit::Seconds, "the latency at its quantile"),
+            SloGoal::Outage { .. } => (Unit::Seconds, "the longest outage of clients"),
+        };
+        let sign = if slo.goal.is_least() { ">=" } else { "<=" };
+        let limit = format!("{sign} {}", figure(Some(slo.goal.limit()), unit));
+
+        let mut tile = Figure {
+            name: slo.name.clone(),
+            value: figure(value, unit),
+            note: format!("{limit}: not measured"),
+            is_good: None,
+            help: format!("{}: an SLO of the scenario, for {what}.", slo.name),
+        };
+        if let Some(value) = value {
+            tile.judge(&limit, slo.goal.kept(value));
+        }
+        tile
+    }
+
     fn judge(&mut self, limit: &str, is_met: bool) {
         self.note = format!("{limit}: {}", if is_met { "met" } else { "missed" });
         self.is_good = Some(is_met);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hms_machine::Duration;
+
+    use super::*;
+
+    #[test]
+    fn an_slo_is_held_against_its_own_limit() {
+        let goal = SloGoal::Outage { most: Duration::from_secs(2) };
+        let slo = Slo { name: "short outages".to_owned(), goal };
+        let of = |value| {
+            let tile = Figure::of_slo(&slo, value);
+            [tile.value, tile.note]
+        };
+
+        assert_eq!(of(Some(0.5)), ["500 ms", "<= 2.00 s: met"]);
+        assert_eq!(of(Some(3.0)), ["3.00 s", "<= 2.00 s: missed"]);
+        assert_eq!(of(None)[1], "<= 2.00 s: not measured");
     }
 }

@@ -29,7 +29,7 @@ pub use pushes::Push;
 pub use story::{Band, FAULTS_SHOWN, Story};
 pub use windows::{Window, windows};
 
-/// A run in the form in which panels read it.
+/// A run in the form in which pages read it.
 pub struct RunView {
     /// Its name within this window.
     pub id: RunId,
@@ -43,6 +43,8 @@ pub struct RunView {
     pub story: Story,
     /// Error rate, latency, time to detect and time to restore service.
     pub figures: [Figure; 4],
+    /// The SLOs of its scenario.
+    pub slos: Vec<Figure>,
     /// What its files say that cannot have its effect.
     pub warnings: Vec<String>,
     /// Its pushes of configuration.
@@ -156,8 +158,6 @@ pub struct Moment {
     pub flights: Vec<Flight>,
     /// How this instant was selected.
     pub led: Led,
-    /// Wall time that restoring took.
-    pub took: Duration,
 }
 
 /// How an instant was selected.
@@ -235,6 +235,7 @@ impl RunView {
             story: Story::of(&chronicle, &pushes),
             warnings,
             pushes,
+            slos: figures::slos(&chronicle),
             learning: chronicle.picture.learning_curve(),
             figures: figures::figures(&chronicle),
             graph: Graph::of(chronicle.inputs.scenario()),

@@ -1,7 +1,7 @@
 //! A host on the map: its state, its agents, what is wrong with them, and the name of the fault
 //! that acts.
 
-use egui::{Align2, FontId, Painter, Rect, Response, Stroke, StrokeKind, Ui, Vec2, pos2, vec2};
+use egui::{Color32, FontId, Painter, Rect, Response, Stroke, StrokeKind, Ui, Vec2, pos2, vec2};
 use hms_inspect::session::{Affected, Condition, NodeState, ProcessState};
 use hms_machine::AgentId;
 
@@ -41,7 +41,7 @@ pub(super) fn name(
     ui: &Ui,
     painter: &Painter,
     picture: &Picture<'_>,
-    seat: &Seat,
+    (seat, fill): (&Seat, Color32),
     is_suspected: bool,
 ) {
     if !is_named(seat.rect) {
@@ -60,17 +60,19 @@ pub(super) fn name(
     };
     let title =
         fitted(painter, title.trim_end(), bold(Size::Small), color, seat.rect.width() - 9.0);
-    painter.galley(seat.rect.min + vec2(7.0, 4.0), title, color);
+    let at = seat.rect.min + vec2(7.0, 4.0);
+    painter.rect_filled(Rect::from_min_size(at, title.size()), 2.0, fill);
+    painter.galley(at, title, color);
 }
 
-/// Draws a host with the processes on it, and what is wrong there.
-pub(super) fn draw(
+/// Draws the box of a host, and returns the colour that fills it.
+pub(super) fn draw_box(
     ui: &Ui,
     painter: &Painter,
     picture: &Picture<'_>,
     seat: &Seat,
-    (agents, wrong): (&[(AgentId, ProcessState)], &[&Affected]),
-) {
+    wrong: &[&Affected],
+) -> Color32 {
     let state = picture.truth.nodes[seat.node.index()];
     let of_host = worst(wrong, None);
     let degraded = of_host
@@ -105,22 +107,39 @@ pub(super) fn draw(
             }
         }
     }
+    fill
+}
+
+/// Draws the processes on a host, and what is wrong there. Each name has a patch of the host's
+/// `fill` behind it, so that no line crosses it.
+pub(super) fn draw_contents(
+    ui: &Ui,
+    painter: &Painter,
+    picture: &Picture<'_>,
+    (seat, fill): (&Seat, Color32),
+    (agents, wrong): (&[(AgentId, ProcessState)], &[&Affected]),
+) {
+    let rect = seat.rect;
+    let colors = Colors::of(ui);
+    let of_host = worst(wrong, None);
     let clipped = painter.with_clip_rect(rect.shrink(1.0));
+    let write = |at: egui::Pos2, text: std::sync::Arc<egui::Galley>| {
+        clipped.rect_filled(Rect::from_min_size(at, text.size()), 2.0, fill);
+        clipped.galley(at, text, colors.text);
+    };
+
     // What is wrong with the host, or else with a process on it.
     let of_any = wrong.iter().copied().max_by_key(|affected| affected.condition);
     let mut bottom = 4.0;
     if let Some(affected) = of_host.or(of_any).filter(|_| has_room_for_status(rect)) {
         bottom += LINE;
-        let at = rect.left_bottom() + vec2(7.0, -4.0);
         // The ground has a colour already: that of the text would hardly stand out from it.
-        clipped.text(
-            at,
-            Align2::LEFT_BOTTOM,
-            picture.describe_condition(affected),
-            FontId::proportional(10.0),
-            ui.visuals().strong_text_color(),
-        );
+        let color = ui.visuals().strong_text_color();
+        let text = picture.describe_condition(affected);
+        let text = fitted(painter, &text, FontId::proportional(10.0), color, rect.width() - 9.0);
+        write(rect.left_bottom() + vec2(7.0, -4.0 - text.size().y), text);
     }
+
     let room = Rect::from_min_max(rect.min + vec2(4.0, top(rect)), rect.max - vec2(4.0, bottom));
     let rows = ((room.height() / NAMED.y) as usize).clamp(1, agents.len().max(1));
     let size = vec2(
@@ -145,7 +164,7 @@ pub(super) fn draw(
             let font =
                 regular(if size.y >= 18.0 && size.x >= 120.0 { Size::Body } else { Size::Small });
             let name = fitted(painter, &name, font, colors.text, size.x - 20.0);
-            clipped.galley(left + vec2(20.0, -name.size().y / 2.0), name, colors.text);
+            write(left + vec2(20.0, -name.size().y / 2.0), name);
         }
     }
 }

@@ -250,7 +250,7 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
     }
     let mut centers = vec![None; picture.topology.nodes()];
     seats.iter().for_each(|seat| centers[seat.node.index()] = Some(host::free(seat.rect).center()));
-    ingress_nodes.iter().for_each(|seat| centers[seat.node.index()] = Some(seat.rect.center()));
+    ingress_nodes.iter().for_each(|seat| centers[seat.node.index()] = Some(seat.rect.center_top()));
     let center = |node: NodeId| centers.get(node.index()).copied().flatten();
     let most = bend_max(seats.iter().map(|seat| host::free(seat.rect)));
     let mut processes = vec![Vec::new(); picture.topology.nodes()];
@@ -283,15 +283,10 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
             ));
         }
     }
-    for seat in &seats {
-        host::draw(
-            ui,
-            &painter,
-            picture,
-            seat,
-            (&processes[seat.node.index()], &wrong[seat.node.index()]),
-        );
-    }
+    let fills: Vec<_> = seats
+        .iter()
+        .map(|seat| host::draw_box(ui, &painter, picture, seat, &wrong[seat.node.index()]))
+        .collect();
     for seat in &ingress_nodes {
         draw_ingress(ui, &painter, picture, seat, worst(&wrong[seat.node.index()], None));
     }
@@ -302,7 +297,6 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
             draw_flight(&painter, from, to, flight);
         }
     }
-    sides.draw(ui, &painter, &seats);
     // Across a partition everybody suspects everybody, which the cut says already.
     let suspicions = picture.truth.suspicions.iter();
     let suspicions: Vec<_> =
@@ -328,9 +322,12 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
         }
     }
     let suspected = BTreeSet::from_iter(picture.truth.suspicions.iter().map(|(_, node, _)| *node));
-    for seat in &seats {
-        host::name(ui, &painter, picture, seat, suspected.contains(&seat.node));
+    for (seat, fill) in seats.iter().zip(fills) {
+        let here = (&processes[seat.node.index()][..], &wrong[seat.node.index()][..]);
+        host::draw_contents(ui, &painter, picture, (seat, fill), here);
+        host::name(ui, &painter, picture, (seat, fill), suspected.contains(&seat.node));
     }
+    sides.draw(ui, &painter, &seats);
     host::hover(&response, picture, &seats);
     let place = response.interact_pointer_pos().filter(|_| response.clicked());
     let clicked = place.and_then(|place| seats.iter().find(|seat| seat.rect.contains(place)));

@@ -1,10 +1,10 @@
-//! A picture of each panel in both themes, compared with the one that was looked at.
+//! A picture of each view in both themes, compared with the one that was looked at.
 
 mod pages;
 mod themes;
 
 use crate::command::Command;
-use crate::panels::Panel;
+use crate::view::page::Tab;
 use egui_kittest::SnapshotOptions;
 use egui_kittest::kittest::Queryable;
 use egui_kittest::wgpu::{create_render_state, default_wgpu_setup};
@@ -22,7 +22,7 @@ fn assert_reference_renderer() {
     );
 }
 
-/// Size of the window for panels of which the usual one shows a part.
+/// Size of the window for views of which the usual one shows a part.
 const LARGE: egui::Vec2 = egui::vec2(1_600.0, 1_200.0);
 
 fn picture(bench: &mut Bench, name: &str) {
@@ -54,54 +54,36 @@ fn stack_form() {
 #[test]
 #[ignore = "needs Mesa's Vulkan renderer"]
 fn timeline() {
-    let mut bench = ran(Panel::Timeline);
+    let mut bench = ran(Tab::Timeline);
     bench.state_mut().want(Command::SelectIncident(Some(0)));
     until(&mut bench, "the moment", |app| {
         app.view.moment.as_ref().is_some_and(|moment| moment.now.as_nanos() == 3_000_000_000)
     });
-    hide_times(&mut bench);
     picture(&mut bench, "timeline");
 }
 
 #[test]
 #[ignore = "needs Mesa's Vulkan renderer"]
 fn recovery() {
-    let mut bench = ran(Panel::Recovery);
+    let mut bench = ran(Tab::Figures);
     bench.set_size(LARGE);
-    hide_times(&mut bench);
     picture(&mut bench, "recovery");
 }
 
 #[test]
 #[ignore = "needs Mesa's Vulkan renderer"]
 fn metrics() {
-    let mut bench = ran(Panel::Metrics);
+    let mut bench = ran(Tab::Metrics);
     bench.get_by_label("Attempts by outcome (1/s)").click_accesskit();
     until(&mut bench, "the answer", |app| app.view.query_result.is_some() && !app.is_busy());
-    hide_times(&mut bench);
     picture(&mut bench, "metrics");
-}
-
-#[test]
-#[ignore = "needs Mesa's Vulkan renderer"]
-fn compare() {
-    let mut bench = ran(Panel::Compare);
-    bench.state_mut().want(Command::Seed(2));
-    until(&mut bench, "the check", |app| app.view.drafts.is_ready());
-    bench.state_mut().want(Command::Run);
-    until(&mut bench, "the run", |app| app.view.runs.len() == 2 && !app.is_busy());
-    bench.state_mut().want(Command::Focus(Panel::Compare));
-    until(&mut bench, "the comparison", |app| app.view.comparison.is_some());
-    bench.set_size(LARGE);
-    hide_times(&mut bench);
-    picture(&mut bench, "compare");
 }
 
 #[test]
 #[ignore = "needs Mesa's Vulkan renderer"]
 fn live() {
     let mut bench = bench_with(
-        crate::app::Options { panel: Some(Panel::Live), ..Default::default() },
+        crate::app::Options { tab: Some(Tab::Hosts), ..Default::default() },
         crate::ui::bench::SCENARIO,
     );
     until(&mut bench, "the check", |app| app.view.drafts.is_ready() && !app.is_busy());
@@ -118,14 +100,14 @@ fn live() {
 #[test]
 #[ignore = "needs Mesa's Vulkan renderer"]
 fn replay() {
-    let mut bench = ran(Panel::Live);
+    let mut bench = ran(Tab::Hosts);
     // A replica has been killed, and a host is cut off.
     bench.state_mut().want(Command::SelectNode(Some(hms_machine::NodeId(1))));
     bench.state_mut().want(Command::Seek(hms_machine::Instant::from_nanos(5_500_000_000)));
     until(&mut bench, "the moment", |app| {
         app.view.moment.as_ref().is_some_and(|moment| moment.now.as_nanos() == 5_500_000_000)
     });
-    hide_times(&mut bench);
+    crate::ui::bench::click(&mut bench, "Fork");
     picture(&mut bench, "replay");
 }
 
@@ -141,7 +123,7 @@ fn scenario_form() {
 #[test]
 #[ignore = "needs Mesa's Vulkan renderer"]
 fn travel() {
-    let mut bench = ran(Panel::Travel);
+    let mut bench = ran(Tab::Hosts);
     bench.state_mut().want(Command::SelectNode(Some(hms_machine::NodeId(1))));
     bench.state_mut().want(Command::Seek(hms_machine::Instant::from_nanos(6_900_000_000)));
     until(&mut bench, "the moment", |app| {
@@ -149,37 +131,24 @@ fn travel() {
             moment.now.as_nanos() == 6_900_000_000 && moment.beliefs.is_some()
         })
     });
-    hide_times(&mut bench);
-    bench.set_size(egui::vec2(1_280.0, 960.0));
     picture(&mut bench, "travel");
 }
 
 #[test]
 #[ignore = "needs Mesa's Vulkan renderer"]
 fn scorecard() {
-    let mut bench = ran(Panel::Scorecard);
+    let mut bench = ran(Tab::Scorecard);
     bench.state_mut().want(Command::Measure(2));
     until(&mut bench, "the scorecard", |app| app.view.scorecard.is_some() && !app.is_busy());
-    hide_times(&mut bench);
     picture(&mut bench, "scorecard");
 }
 
 #[test]
 #[ignore = "needs Mesa's Vulkan renderer"]
 fn evolution() {
-    let (_guard, mut bench) = searched(Panel::Evolution);
+    let (_guard, mut bench) = searched();
     quiet(&mut bench);
     picture(&mut bench, "evolution_objectives");
-}
-
-#[test]
-#[ignore = "needs Mesa's Vulkan renderer"]
-fn history() {
-    let (_guard, mut bench) = searched(Panel::History);
-    bench.get_by_label("From generation to generation").click();
-    bench.run_steps(4);
-    quiet(&mut bench);
-    picture(&mut bench, "history");
 }
 
 /// Puts a name in the place of the temporary folder of a search.
@@ -188,12 +157,4 @@ fn quiet(bench: &mut Bench) {
         search.folder = "results/small-evolved".into();
     }
     bench.run_steps(4);
-}
-
-/// Takes away how long it took to restore an instant.
-fn hide_times(bench: &mut Bench) {
-    bench.run_steps(4);
-    if let Some(moment) = &mut bench.state_mut().view.moment {
-        moment.took = hms_machine::Duration::ZERO;
-    }
 }

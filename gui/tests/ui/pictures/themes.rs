@@ -1,10 +1,10 @@
-//! Every panel in both themes, in windows of three sizes: what is drawn has the theme's ground, and
+//! Every tab of a run in both themes, in windows of three sizes: what is drawn has the theme's ground, and
 //! text that stands out from it.
 //!
 //! With `HMS_PICTURES=DIR` the pictures are written there as well, to be looked at.
 
 use crate::command::Command;
-use crate::panels::Panel;
+use crate::view::page::Tab;
 use egui::{Visuals, vec2};
 use image::RgbaImage;
 
@@ -52,19 +52,19 @@ fn look(bench: &mut Bench, name: &str, visuals: &Visuals) {
 
 #[test]
 #[ignore = "needs Mesa's Vulkan renderer"]
-fn every_panel_has_the_ground_of_its_theme_at_every_size() {
-    let mut bench = ran(Panel::Live);
+fn every_tab_has_the_ground_of_its_theme_at_every_size() {
+    let mut bench = ran(Tab::Hosts);
     bench.state_mut().want(Command::Seek(hms_machine::Instant::from_nanos(6_000_000_000)));
     for (theme, visuals) in [("dark", Visuals::dark()), ("light", Visuals::light())] {
         for (width, height) in SIZES {
             bench.set_size(vec2(width, height));
-            for panel in Panel::ALL {
-                bench.state_mut().want(Command::Focus(panel));
+            for tab in [Tab::Hosts, Tab::Timeline, Tab::Figures, Tab::Scorecard, Tab::Metrics] {
+                bench.state_mut().want(Command::ShowTab(tab));
                 bench.run_steps(4);
                 until(&mut bench, "rest", |app| !app.is_busy());
                 look(
                     &mut bench,
-                    &format!("{panel:?}-{theme}-{width}x{height}").to_lowercase(),
+                    &format!("{tab:?}-{theme}-{width}x{height}").to_lowercase(),
                     &visuals,
                 );
             }

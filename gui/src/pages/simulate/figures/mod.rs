@@ -1,10 +1,12 @@
-//! How fast faults were detected and repaired: key figures, distributions by kind of fault, lost
-//! requests, overhead, and every objective.
+//! The tab Figures: a run's SLOs, times by kind of fault, failed requests, overhead and every
+//! objective. The scorecard and the queries of metrics are its other views.
 
 mod losses;
+mod metrics;
 mod objectives;
+mod scorecard;
 
-use egui::{ComboBox, Ui};
+use egui::{ComboBox, Sense, Ui, vec2};
 use egui_extras::Column;
 use hms_results::Table;
 use hms_results::export::{self, Sheet};
@@ -16,13 +18,13 @@ use self::losses::losses;
 use self::objectives::{objectives, objectives_sheet};
 use crate::command::Command;
 use crate::figures::{NOTHING, meaning, meaning_of_time, seconds};
-use crate::panels::absence;
 use crate::view::View;
 use crate::view::distribution::Distribution;
+use crate::view::page::Tab;
 use crate::view::run::{KindTimes, RunView};
+use crate::widgets::card::{TILE_HEIGHT, absence, tile};
 use crate::widgets::chart::{Shown, chart_ui, columns_of};
 use crate::widgets::table::{heading, save_table, table};
-use crate::widgets::tiles::{Tile, tiles};
 
 /// Which times are shown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -79,46 +81,44 @@ pub(super) struct FiguresView {
     everything: bool,
     /// Height of the view, points.
     room: f32,
+    scorecard: scorecard::ScorecardView,
+    metrics: metrics::MetricsView,
 }
 
-/// Content of the tiles.
-const TILES: [ObjectiveKind; 13] = [
-    ObjectiveKind::RestoreMean,
-    ObjectiveKind::RestoreCensored,
-    ObjectiveKind::ClientLoss,
-    ObjectiveKind::ClientOutageP95,
-    ObjectiveKind::Goodput,
-    ObjectiveKind::DetectionP99,
-    ObjectiveKind::ServiceRecoveryP95,
-    ObjectiveKind::Recovered,
-    ObjectiveKind::FirstAttempt,
-    ObjectiveKind::FalseAlarms,
-    ObjectiveKind::FalsePositiveShare,
-    ObjectiveKind::OverheadCpu,
-    ObjectiveKind::OverheadCpuHealth,
-];
+/// The width of the tile of an SLO.
+const TILE_WIDTH: f32 = 220.0;
 
 impl FiguresView {
-    pub(super) fn ui(
-        &mut self,
-        ui: &mut Ui,
-        run: &RunView,
-        view: &View,
-        commands: &mut Vec<Command>,
-    ) {
-        let chronicle = &run.chronicle;
+    pub(super) fn ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+        ui.horizontal(|ui| super::tabs_ui(ui, view, commands));
+        ui.horizontal(|ui| {
+            let others = Tab::WITHIN_FIGURES.map(|tab| (tab, tab.title()));
+            for (tab, title) in [(Tab::Figures, "This run")].into_iter().chain(others) {
+                if ui.selectable_label(view.tab == tab, title).clicked() {
+                    commands.push(Command::ShowTab(tab));
+                }
+            }
+        });
+        ui.separator();
+
+        match (view.tab, view.run()) {
+            (Tab::Metrics, Some(run)) => self.metrics.ui(ui, run, view, commands),
+            (Tab::Figures, Some(run)) => self.run_ui(ui, run, view, commands),
+            _ => self.scorecard.ui(ui, view, commands),
+        }
+    }
+
+    fn run_ui(&mut self, ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
         // Charts grow with the view.
         self.room = ui.available_height();
         egui::ScrollArea::vertical().auto_shrink(false).show(ui, |ui| {
-            let known = |kind: &ObjectiveKind| {
-                chronicle.objectives.iter().find(|objective| objective.definition.kind == *kind)
-            };
-            let slos = chronicle.inputs.scenario().slos.iter().zip(&chronicle.slos);
-            let slo_tiles = slos.map(|(slo, value)| Tile::of_slo(slo, *value));
-            tiles(
-                ui,
-                &slo_tiles.chain(TILES.iter().filter_map(known).map(Tile::of)).collect::<Vec<_>>(),
-            );
+            ui.horizontal_wrapped(|ui| {
+                for slo in &run.slos {
+                    let (place, _) =
+                        ui.allocate_exact_size(vec2(TILE_WIDTH, TILE_HEIGHT), Sense::hover());
+                    tile(ui, place, slo);
+                }
+            });
             exports(ui, run, view, commands);
             ui.separator();
             self.distributions(ui, run, commands);

@@ -2,6 +2,7 @@
 
 use egui::Ui;
 use egui_extras::Column;
+use hms_lab::campaign_charts::titles;
 use hms_results::export::Sheet;
 
 use crate::figures::figure;
@@ -13,12 +14,13 @@ pub(super) fn objectives(ui: &mut Ui, run: &RunView) {
     let objectives = &run.chronicle.objectives;
     table(ui, "objectives")
         .vscroll(false)
-        .column(Column::auto().at_least(170.0))
+        .columns(Column::auto().at_least(170.0), 2)
         .column(Column::auto().at_least(100.0))
         .column(Column::remainder().clip(true))
         .header(20.0, |mut header| {
             let headings = [
-                ("figure", "Its name in tables, in campaigns and in what commands print."),
+                ("figure", "Its name on all pages."),
+                ("key", "Its name in tables, in campaigns and in what commands print."),
                 ("value", "Over the run without its warm-up."),
                 ("meaning", "What exactly is measured."),
             ];
@@ -30,7 +32,10 @@ pub(super) fn objectives(ui: &mut Ui, run: &RunView) {
             body.rows(18.0, objectives.len(), |mut row| {
                 let objective = &objectives[row.index()];
                 row.col(|ui| {
-                    ui.label(objective.definition.name.replace('_', " "));
+                    ui.label(title(objective));
+                });
+                row.col(|ui| {
+                    ui.monospace(objective.definition.name);
                 });
                 row.col(|ui| {
                     ui.strong(figure(objective.value, objective.definition.unit));
@@ -40,6 +45,11 @@ pub(super) fn objectives(ui: &mut Ui, run: &RunView) {
                 });
             });
         });
+}
+
+/// The name that the other pages have for an objective.
+fn title(objective: &hms_trial::Objective) -> String {
+    titles::of_objective(&hms_trial::Figure::from(objective.definition.kind).into())
 }
 
 /// The table for saving.

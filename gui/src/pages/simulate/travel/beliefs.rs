@@ -7,25 +7,21 @@ use hms_machine::NodeId;
 use hms_results::export::Sheet;
 use hms_stack::breaker::BreakerPhase;
 
-use super::readings::ReadingsPart;
 use crate::command::Command;
-use crate::panels::host::host_ui;
-use crate::panels::state::State;
+use crate::pages::simulate::state::State;
 use crate::theme;
 use crate::view::View;
 use crate::view::run::RunView;
 use crate::widgets::table::{heading, save_table, table};
 
-/// A node: its state, its beliefs compared with the truth, and what it has measured.
+/// A node: its state, and its beliefs compared with the truth.
 pub(super) fn node_ui(
     ui: &mut Ui,
     run: &RunView,
     view: &View,
     state: &State,
-    readings: &mut ReadingsPart,
     commands: &mut Vec<Command>,
 ) {
-    ui.horizontal(|ui| host_ui(ui, "Beliefs of", &run.chronicle.topology, view.node, commands));
     let Some(node) = view.node.filter(|node| node.index() < run.chronicle.topology.nodes()) else {
         ui.weak("Click a host to see what it believes.");
         return;
@@ -44,10 +40,8 @@ pub(super) fn node_ui(
         ui.colored_label(color, format!("In truth {of}{}{fault}", affected.condition.name()));
     }
     let moment = view.moment.as_ref().filter(|moment| moment.run == run.id);
-    let known = moment.and_then(|moment| {
-        Some((moment, moment.beliefs.as_ref().filter(|beliefs| beliefs.node == node)?))
-    });
-    let Some((moment, beliefs)) = known else {
+    let beliefs = moment.and_then(|moment| moment.beliefs.as_ref());
+    let Some(beliefs) = beliefs.filter(|beliefs| beliefs.node == node) else {
         let suspects: Vec<String> = truth
             .suspicions
             .iter()
@@ -95,14 +89,12 @@ pub(super) fn node_ui(
             .unwrap_or_default();
         ui.label(format!("Its breaker to {of}: {}{failed}", phase_name(breaker.phase)));
     }
-    if readings.ui(ui, run, moment, commands) {
-        return;
-    }
+
     let hosts = run.chronicle.topology.hosts();
     let others = (0..hosts).map(NodeId::from_index).filter(|peer| *peer != beliefs.node);
     let peers: Vec<Peer> = others.map(|node| Peer::of(node, truth, beliefs)).collect();
-    save_table(ui, "Save peers", commands, || peer_sheet(run, beliefs, &peers));
     peer_table(ui, run, &peers);
+    save_table(ui, "Save peers", commands, || peer_sheet(run, beliefs, &peers));
 }
 
 fn phase_name(phase: BreakerPhase) -> &'static str {
@@ -161,9 +153,9 @@ fn peer_sheet(run: &RunView, beliefs: &Beliefs, peers: &[Peer]) -> Sheet {
 
 fn peer_table(ui: &mut Ui, run: &RunView, peers: &[Peer]) {
     table(ui, "peers")
-        .auto_shrink(false)
-        .column(Column::initial(44.0).clip(true))
-        .column(Column::initial(100.0).clip(true))
+        .vscroll(false)
+        .column(Column::initial(40.0).clip(true))
+        .column(Column::initial(106.0).clip(true))
         .column(Column::remainder().clip(true))
         .header(18.0, |mut header| {
             let headings = [

@@ -5,12 +5,12 @@ use hms_inspect::metrics::sheet;
 use hms_machine::Instant;
 use hms_results::plots::{Chart, ChartCurve};
 
-use super::absence;
 use crate::command::Command;
 use crate::theme;
 use crate::view::View;
 use crate::view::metrics::QueryResult;
 use crate::view::run::RunView;
+use crate::widgets::card::absence;
 use crate::widgets::chart::{Shown, chart_ui, columns_of};
 use crate::widgets::table::save_table;
 
@@ -26,23 +26,26 @@ const EXAMPLES: [(&str, &str); 5] = [
     ("Requests waiting", "sum by (service) (hms_requests_waiting)"),
 ];
 
-/// State of the panel.
+/// State of the view.
 #[derive(Default)]
-pub(super) struct MetricsPanel {
+pub(super) struct MetricsView {
     query: String,
 }
 
-impl MetricsPanel {
-    pub(super) fn ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
-        let Some(run) = view.run() else {
-            return absence(
-                ui,
-                "No metrics to query. Run a scenario, or open a results folder (Ctrl+O).",
-            );
-        };
+impl MetricsView {
+    pub(super) fn ui(
+        &mut self,
+        ui: &mut Ui,
+        run: &RunView,
+        view: &View,
+        commands: &mut Vec<Command>,
+    ) {
         let result = view.query_result.as_deref().filter(|result| result.run == run.id);
         if self.question(ui, result) {
             commands.push(Command::Query(self.query.clone()));
+        }
+        if view.moment.is_none() && view.instant >= run.snapshots_begin() {
+            ui.horizontal(|ui| super::super::travel::restore_ui(ui, view, commands));
         }
         if view.querying.is_some() {
             ui.horizontal(|ui| {

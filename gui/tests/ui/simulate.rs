@@ -1,13 +1,15 @@
-//! Each panel, clicked through by accessibility label.
+//! The tabs of Simulate, clicked through by accessibility label.
 
 use crate::command::Command;
-use crate::panels::Panel;
+use crate::view::RunId;
+use crate::view::page::Tab;
 use crate::view::run::Led;
 use crate::worker::TRAVELS_MAX;
 use egui::accesskit::Role;
-use egui_kittest::kittest::{NodeT, Queryable};
+use egui_kittest::kittest::Queryable;
+use hms_study::presets::switched_off;
 
-use crate::ui::bench::{bench, click, model_tab, press, ran, settle, until};
+use crate::ui::bench::{SCENARIO, bench, click, model_tab, press, ran, settle, until};
 
 #[test]
 fn simulate_runs_several_seeds_and_shows_their_figures() {
@@ -18,7 +20,6 @@ fn simulate_runs_several_seeds_and_shows_their_figures() {
     press(&mut bench, Role::Button, "Run");
     assert_eq!(bench.state().view.run().unwrap().label, "small seed 2");
     click(&mut bench, "Figures");
-    bench.get_by_label("client loss");
     assert!(bench.get_all_by_label_contains("agent crash").next().is_some());
 }
 
@@ -52,7 +53,7 @@ fn live_run_can_be_watched_slowly_paused_and_cancelled() {
     let mut bench = bench();
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     // A run that is as fast as possible ends before anybody looks.
-    bench.state_mut().want(Command::Focus(Panel::Live));
+    bench.state_mut().want(Command::ShowTab(Tab::Hosts));
     bench.run_steps(2);
     bench.state_mut().want(Command::Speed(Some(0.1)));
     bench.run_steps(2);
@@ -88,13 +89,9 @@ fn live_run_can_be_watched_slowly_paused_and_cancelled() {
 
 #[test]
 fn timeline_tells_the_chain_of_a_chosen_incident() {
-    let mut bench = ran(Panel::Timeline);
+    let mut bench = ran(Tab::Timeline);
     bench.get_by_label("Swim lanes");
-    // The rule of this name can be left out of a fork: that is a box to tick.
-    let incident = bench
-        .get_all_by_label("a replica dies")
-        .find(|node| node.accesskit_node().role() != egui::accesskit::Role::CheckBox);
-    incident.unwrap().click();
+    bench.get_by_label("a replica dies").click();
     bench.run_steps(4);
     assert_eq!(bench.state().view.incident, Some(0));
     bench.get_by_label_contains("detection");
@@ -107,7 +104,7 @@ fn timeline_tells_the_chain_of_a_chosen_incident() {
 
 #[test]
 fn time_travel_shows_a_belief_beside_the_truth_and_steps_event_by_event() {
-    let mut bench = ran(Panel::Travel);
+    let mut bench = ran(Tab::Hosts);
     bench.state_mut().want(Command::SelectNode(Some(hms_machine::NodeId(1))));
     bench.state_mut().want(Command::Seek(hms_machine::Instant::from_nanos(6_900_000_000)));
     until(&mut bench, "the moment", |app| {
@@ -130,7 +127,7 @@ fn time_travel_shows_a_belief_beside_the_truth_and_steps_event_by_event() {
 
 #[test]
 fn time_travel_shows_what_a_host_has_measured_up_to_the_instant() {
-    let mut bench = ran(Panel::Travel);
+    let mut bench = ran(Tab::Hosts);
     bench.state_mut().want(Command::SelectNode(Some(hms_machine::NodeId(1))));
     bench.state_mut().want(Command::Seek(hms_machine::Instant::from_nanos(5_000_000_000)));
     let measured = |app: &crate::app::App| {
@@ -150,10 +147,10 @@ fn time_travel_shows_what_a_host_has_measured_up_to_the_instant() {
 }
 
 #[test]
-fn a_fork_lives_another_future_and_compare_says_where_they_part() {
-    let mut bench = ran(Panel::Travel);
+fn a_fork_lives_another_future_beside_its_original() {
+    let mut bench = ran(Tab::Hosts);
     bench.state_mut().want(Command::Seek(hms_machine::Instant::from_nanos(4_000_000_000)));
-    bench.run_steps(4);
+    click(&mut bench, "Fork");
     bench
         .get_by_role_and_label(egui::accesskit::Role::CheckBox, "a host is cut off")
         .click_accesskit();
@@ -170,20 +167,71 @@ fn a_fork_lives_another_future_and_compare_says_where_they_part() {
     let runs = &bench.state().view.runs;
     assert_eq!((runs[0].chronicle.episodes.len(), runs[1].chronicle.episodes.len()), (2, 1));
     assert_eq!(runs[1].label, "small seed 1, from 4 s without “a host is cut off”");
-    bench.state_mut().want(Command::Focus(Panel::Compare));
-    until(&mut bench, "the comparison", |app| app.view.comparison.is_some());
-    bench.get_by_label_contains("They diverge at 5 s");
-    bench.get_by_label_contains("One seed is not enough to generalize");
-    bench.get_by_label_contains("Warning: the scenarios called small differ.");
-    bench.get_by_label("Every objective").click_accesskit();
-    until(&mut bench, "the rest", |app| {
-        app.view.comparison.as_ref().is_some_and(|answer| answer.question.every)
-    });
+    assert_eq!(bench.state().view.overlaid().unwrap().id, runs[0].id);
+    assert_eq!(bench.state().view.instant.as_secs_f64(), 4.0);
+
+    click(&mut bench, "Other runs");
+    click(&mut bench, "run 1: small seed 1");
+    assert_eq!(bench.state().view.shown, Some(RunId(1)));
+}
+
+#[test]
+fn forks_of_one_instant_have_names_of_their_own() {
+    let mut bench = ran(Tab::Hosts);
+    let at = hms_machine::Instant::from_nanos(2_500_000_000);
+    let (calm, _) = SCENARIO.split_once("[[fault]]").expect("there are faults");
+    let forks = [
+        Command::Fork { scenario: None, stack: Some(Box::new(switched_off())) },
+        Command::Fork { scenario: Some(calm.to_owned()), stack: None },
+    ];
+
+    for (place, fork) in forks.into_iter().enumerate() {
+        bench.state_mut().want(Command::Show(RunId(1)));
+        bench.state_mut().want(Command::Seek(at));
+        bench.state_mut().want(fork);
+        until(&mut bench, "the fork", |app| app.view.runs.len() == 2 + place && !app.is_busy());
+        assert_eq!(bench.state().view.overlay, Some(RunId(1)));
+    }
+
+    let labels: Vec<&str> = bench.state().view.runs.iter().map(|run| run.label.as_str()).collect();
+    assert_eq!(labels[..2], ["small seed 1", "small seed 1, from 2.5 s without healing"]);
+    assert_eq!(
+        labels[2],
+        "small seed 1, from 2.5 s without “a replica dies”, without “a host is cut off”"
+    );
+}
+
+#[test]
+fn time_travel_has_a_large_map_beside_its_controls_and_there_is_no_page_inspect() {
+    let bench = ran(Tab::Hosts);
+
+    let map = bench.get_by_label_contains("Cluster: ").rect();
+    assert!(map.width() > 800.0 && map.height() > 250.0, "{map:?}");
+    for control in ["Next event", "+100", "Cut it off", "Beliefs", "Fork"] {
+        let place = bench.get_by_label(control).rect();
+        assert!(place.left() > map.right() && place.right() < 1_250.0, "{control}: {place:?}");
+    }
+    assert!(bench.query_by_label("Inspect").is_none());
+}
+
+#[test]
+fn figures_has_the_name_of_the_other_pages_for_the_error_rate_and_repeats_no_tile() {
+    let mut bench = ran(Tab::Figures);
+    for tile in ["client loss", "Error rate", "recovered", "first attempt"] {
+        assert!(bench.query_by_label(tile).is_none(), "{tile}");
+    }
+
+    press(&mut bench, Role::CheckBox, "Every objective, with its definition");
+    bench.get_by_label("Every objective, with its definition").scroll_to_me();
+    bench.set_size(egui::vec2(1_280.0, 3_000.0));
+    bench.run_steps(crate::ui::bench::ANIMATION);
+    bench.get_by_label("Error rate");
+    assert!(bench.query_by_label("client loss").is_none());
 }
 
 #[test]
 fn the_scorecard_is_measured_and_shown() {
-    let mut bench = ran(Panel::Scorecard);
+    let mut bench = ran(Tab::Scorecard);
     bench.state_mut().want(Command::Measure(2));
     until(&mut bench, "the scorecard", |app| app.view.scorecard.is_some());
     assert!(bench.query_all_by_label("false suspicions / all suspicions").next().is_some());
@@ -195,9 +243,9 @@ fn the_palette_finds_a_command_by_words() {
     bench.run_steps(2);
     bench.key_press_modifiers(egui::Modifiers::COMMAND, egui::Key::K);
     bench.run_steps(3);
-    bench.get_by_label("Find a command").type_text("layout reset");
+    bench.get_by_label("Find a command").type_text("dark light");
     bench.run_steps(3);
-    bench.get_by_label("Reset layout").click();
+    bench.get_by_label("Light or dark").click();
     bench.run_steps(3);
     assert!(bench.query_by_label("Find a command").is_none());
 }
@@ -214,7 +262,7 @@ fn light_and_dark_are_chosen_by_keys() {
 
 #[test]
 fn before_a_fork_there_is_its_truth_but_no_snapshot() {
-    let mut bench = ran(Panel::Travel);
+    let mut bench = ran(Tab::Hosts);
     let at = |seconds: u64| hms_machine::Instant::from_nanos(seconds * 1_000_000_000);
     bench.state_mut().want(Command::Seek(at(4)));
     bench.state_mut().want(Command::Fork { scenario: None, stack: None });
@@ -222,7 +270,7 @@ fn before_a_fork_there_is_its_truth_but_no_snapshot() {
     bench.state_mut().want(Command::Seek(at(3)));
     bench.run_steps(4);
     assert_eq!((bench.state().view.instant, bench.state().view.moment.is_none()), (at(3), true));
-    bench.get_by_label("before the fork");
+    bench.get_by_label_contains("before the fork");
     for command in [Command::Step(-1), Command::Fork { scenario: None, stack: None }] {
         bench.state_mut().view.messages.clear();
         bench.state_mut().want(command);

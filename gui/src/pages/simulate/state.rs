@@ -10,16 +10,16 @@ use crate::view::{RunId, View};
 
 /// A cluster at an instant.
 #[derive(Default)]
-pub(crate) struct State {
+pub(super) struct State {
     /// What was true.
-    pub(crate) truth: Truth,
+    pub(super) truth: Truth,
     /// What was up and not well.
-    pub(crate) affected: Vec<Affected>,
+    pub(super) affected: Vec<Affected>,
 }
 
 /// The last state that was shown.
 #[derive(Default)]
-pub(crate) struct StateCache {
+pub(super) struct StateCache {
     /// Its run, its instant, and the rows of the trace that a restored simulation state had written
     /// by then.
     of: Option<(RunId, Instant, Option<usize>)>,
@@ -28,7 +28,7 @@ pub(crate) struct StateCache {
 
 impl StateCache {
     /// The state at the selected instant.
-    pub(crate) fn at(&mut self, run: &RunView, view: &View) -> Arc<State> {
+    pub(super) fn at(&mut self, run: &RunView, view: &View) -> Arc<State> {
         let moment = view
             .moment
             .as_ref()
@@ -37,7 +37,7 @@ impl StateCache {
     }
 
     /// From the restored simulation state if there is one, else from the index over the trace.
-    pub(crate) fn at_instant(
+    pub(super) fn at_instant(
         &mut self,
         run: &RunView,
         instant: Instant,

@@ -7,37 +7,32 @@ use hms_machine::Instant;
 use hms_results::plots::{Chart, ChartCurve};
 
 use crate::command::Command;
-use crate::view::run::{Moment, RunView};
+use crate::view::View;
+use crate::view::run::RunView;
 use crate::widgets::chart::{Shown, chart_ui};
 
-/// State of this part of the panel.
+/// State of the chart.
 #[derive(Default)]
 pub(super) struct ReadingsPart {
-    /// Whether readings are shown in place of the peers.
-    shown: bool,
     /// The name of the series that was chosen; until then the first.
     chosen: Option<String>,
 }
 
 impl ReadingsPart {
-    /// Draws the choice between peers and readings, and the readings if they are chosen; returns
-    /// whether they are.
     pub(super) fn ui(
         &mut self,
         ui: &mut Ui,
         run: &RunView,
-        moment: &Moment,
+        view: &View,
         commands: &mut Vec<Command>,
-    ) -> bool {
-        ui.horizontal_wrapped(|ui| {
-            ui.selectable_value(&mut self.shown, false, "Peers");
-            let help = "What its stack has measured up to this instant, and answers queries with. \
-                Older readings are kept by the minute and by the hour.";
-            ui.selectable_value(&mut self.shown, true, "Readings").on_hover_text(help);
-        });
-        if !self.shown {
-            return false;
-        }
+    ) {
+        let Some(moment) =
+            view.moment.as_ref().filter(|moment| moment.run == run.id && view.node.is_some())
+        else {
+            ui.weak("Click a host to see what its stack has measured up to this instant.");
+            return;
+        };
+
         let names: Vec<String> = moment.readings.iter().map(|reading| name(run, reading)).collect();
         let place = self
             .chosen
@@ -46,7 +41,7 @@ impl ReadingsPart {
             .unwrap_or(0);
         let Some(readings) = moment.readings.get(place) else {
             ui.weak("It keeps no readings: `history.enabled` is off, or it has just booted.");
-            return true;
+            return;
         };
         let label = ui.label("Reading");
         let combo = ComboBox::new("reading", "")
@@ -65,7 +60,6 @@ impl ReadingsPart {
         if let Some(at) = chart_ui(ui, &chart(&names[place], readings), &shown, commands) {
             commands.push(Command::Seek(Instant::from_nanos((at.max(0.0) * 1e9) as u64)));
         }
-        true
     }
 }
 

@@ -6,11 +6,11 @@ use hms_machine::change::{ChangeId, ChangeRecord, ChangeStep, Objection};
 use hms_machine::{Instant, Record};
 use hms_trial::{TraceKind, TraceRow};
 
-use super::absence;
 use crate::command::Command;
 use crate::figures::clock;
+use crate::view::RunId;
 use crate::view::run::RunView;
-use crate::view::{RunId, View};
+use crate::widgets::card::absence;
 use crate::widgets::table::{heading, table};
 
 /// Titles and meanings of the columns.
@@ -22,7 +22,7 @@ const HEADINGS: [(&str, &str); 5] = [
     ("because", "The evidence against the change. `hms run` prints the figures."),
 ];
 
-/// State of this part of a panel.
+/// State of the table.
 #[derive(Default)]
 pub(super) struct RolloutsPart {
     /// The run that was shown last, and its steps.
@@ -31,19 +31,18 @@ pub(super) struct RolloutsPart {
 }
 
 impl RolloutsPart {
-    pub(super) fn ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
-        if self.run != view.shown {
-            self.run = view.shown;
-            self.steps =
-                view.run().iter().flat_map(|run| &run.chronicle.trace).filter_map(step).collect();
+    pub(super) fn ui(&mut self, ui: &mut Ui, run: &RunView, commands: &mut Vec<Command>) {
+        if self.run.replace(run.id) != Some(run.id) {
+            self.steps = run.chronicle.trace.iter().filter_map(step).collect();
         }
-        let Some(run) = view.run().filter(|_| !self.steps.is_empty()) else {
+        if self.steps.is_empty() {
             return absence(
                 ui,
                 "No configuration was rolled out. Run a scenario with faults of the kind `push`, \
                  such as bad-pushes.",
             );
-        };
+        }
+
         table(ui, "rollouts")
             .auto_shrink(false)
             .column(Column::initial(80.0))

@@ -7,31 +7,31 @@ use hms_results::export::Sheet;
 use hms_study::scorecard::{LeftOut, Row};
 use hms_study::verdict::TargetStatus;
 
-use super::absence;
 use crate::command::Command;
 use crate::figures::NOTHING;
 use crate::theme;
 use crate::view::{Scorecard, View};
+use crate::widgets::card::absence;
 use crate::widgets::table::{heading, save_table, table};
 
-/// State of the panel.
-pub(super) struct ScorecardPanel {
+/// State of the view.
+pub(super) struct ScorecardView {
     seeds: u64,
 }
 
-impl Default for ScorecardPanel {
+impl Default for ScorecardView {
     fn default() -> Self {
-        ScorecardPanel { seeds: 5 }
+        ScorecardView { seeds: 5 }
     }
 }
 
-impl ScorecardPanel {
+impl ScorecardView {
     pub(super) fn ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         let measuring = view.jobs.iter().find(|(_, name)| name.starts_with("scorecard"));
         ui.horizontal(|ui| {
             let label = ui.label("Seeds");
             ui.add(DragValue::new(&mut self.seeds).range(1..=1_000)).labelled_by(label.id);
-            let button = egui::Button::new("Measure the drafted scenario");
+            let button = egui::Button::new("Measure the model");
             if ui.add_enabled(measuring.is_none() && view.drafts.is_ready(), button).clicked() {
                 commands.push(Command::Measure(self.seeds));
             }
@@ -43,7 +43,7 @@ impl ScorecardPanel {
         let Some(card) = &view.scorecard else {
             return absence(
                 ui,
-                "Runs the drafted scenario and stack over some seeds and compares the results \
+                "Runs the model over some seeds and compares the results \
                  with their targets, with confidence intervals.",
             );
         };
@@ -54,7 +54,7 @@ impl ScorecardPanel {
             ));
             save_table(ui, "Save scorecard", commands, || sheet(card));
             if let Some(line) = &card.command_line
-                && ui.button("Copy command").on_hover_text(line).clicked()
+                && ui.button("Copy the command").on_hover_text(line).clicked()
             {
                 commands.push(Command::Copy(line.clone()));
             }
