@@ -184,6 +184,7 @@ fn evolution() {
         planes: Vec::new(),
         result: None,
         outcome: None,
+        next_steps: Vec::new(),
     });
     for size in SIZES {
         let mut app = App::new(Options::default());

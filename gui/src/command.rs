@@ -101,6 +101,8 @@ pub enum Command {
     SavePatch,
     /// Ask for a file or folder and open it.
     Pick(Kind),
+    /// Write imports, searches and experiments into this folder from now on.
+    UseResultsFolder(PathBuf),
     /// Open a file or folder of any kind.
     Open(PathBuf),
     /// Write a draft to its file; asks for one if it has none.
@@ -281,6 +283,8 @@ pub enum Kind {
     Stack,
     /// A results folder.
     Results,
+    /// The folder into which results are written.
+    ResultsParent,
     /// Another search, to draw behind the shown one.
     OtherSearch,
     /// Stack files or scripts to compare.

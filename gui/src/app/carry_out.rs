@@ -6,6 +6,7 @@ use hms_results::plots;
 
 use super::App;
 use super::files::{Writing, file_name, save_picture};
+use super::results_folder::writes_results;
 use crate::command::{Command, Draft};
 use crate::view::examples::BLANK;
 use crate::view::page::{Page, Tab};
@@ -46,6 +47,10 @@ impl App {
             self.replacing = Some(command);
             return;
         }
+        if writes_results(&command) && !self.can_write_results() {
+            return;
+        }
+
         match command {
             Command::Go(page) => {
                 self.view.messages.clear();
@@ -145,6 +150,7 @@ impl App {
             }
             Command::SavePatch => self.save_patch(self.view.exported.clone()),
             Command::Pick(kind) => pick(&mut self.workers, kind),
+            Command::UseResultsFolder(folder) => self.use_results_folder(folder),
             Command::Open(path) => self.open(&path),
             Command::Save(draft) => self.save_draft(draft),
             Command::Overwrite(draft) => self.write_draft(draft),

@@ -16,8 +16,7 @@ use crate::view::experiment::CampaignFiles;
 use crate::view::page::Page;
 use crate::view::run::RunView;
 use crate::worker::{
-    Report, keep, list_results, look_near, open, replace, save_as, write_file, write_sheet,
-    write_table,
+    Report, keep, look_near, open, replace, save_as, write_file, write_sheet, write_table,
 };
 
 /// Data that will be written once a place has been chosen.
@@ -116,12 +115,6 @@ impl App {
         let near = near.to_owned();
         let built_in = self.options.built_in.clone();
         self.listing = self.workers.start(move |desk| look_near(desk, &near, built_in.as_deref()));
-    }
-
-    /// Finds the folders that the app or the command has written.
-    pub(super) fn list_results(&mut self) {
-        let parent = self.results_folder();
-        self.workers.start(move |desk| list_results(desk, &parent));
     }
 
     /// A scenario may name its stack. The command line uses that stack, so the window does as well.
@@ -300,6 +293,9 @@ impl App {
     /// Writes the shown run among the results, and returns the command that replays it.
     pub(super) fn keep_for_command(&mut self) -> Option<String> {
         let (run, name) = self.run_to_keep()?;
+        if !self.can_write_results() {
+            return None;
+        }
 
         // With a part of its id in the name, it can replace only itself.
         let folder =

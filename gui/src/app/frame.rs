@@ -3,7 +3,7 @@
 use egui::{CentralPanel, Frame, Margin, Panel, Ui};
 
 use super::{AUTO_SAVE, App};
-use crate::command::Command;
+use crate::command::{Command, Kind};
 use crate::pages::bar;
 use crate::theme::Colors;
 use crate::view::Message;
@@ -164,6 +164,9 @@ fn message_ui(ui: &mut Ui, place: usize, message: &Message, commands: &mut Vec<C
             .id_salt(place)
             .max_height(150.0)
             .show(ui, |ui| ui.label(&message.text));
+        if message.offers_folder && ui.button("Choose another folder…").clicked() {
+            commands.push(Command::Pick(Kind::ResultsParent));
+        }
         if message.is_error && ui.small_button("Dismiss").clicked() {
             commands.push(Command::Dismiss(place));
         }

@@ -17,6 +17,7 @@ mod playback;
 mod policy;
 mod recent_runs;
 mod reports;
+mod results_folder;
 mod risks;
 mod steps;
 mod travel;

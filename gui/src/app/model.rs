@@ -148,6 +148,9 @@ impl App {
     }
 
     pub(super) fn import(&mut self, request: ImportRequest) {
+        if !self.can_write_results() {
+            return;
+        }
         if let Some(job) = self.view.importing {
             self.workers.stop(job);
         }

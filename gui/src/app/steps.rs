@@ -1,6 +1,5 @@
 //! Goes from step to step, and starts the work that each needs.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use hms_inputs::input_files::check_overrides;
@@ -102,11 +101,6 @@ impl App {
                 "`{algorithm}` does not take this number of objectives, so the search uses `guided`."
             ));
         }
-    }
-
-    /// The parent of the folders and files that the app writes by itself.
-    pub(super) fn results_folder(&self) -> PathBuf {
-        self.options.results.clone().unwrap_or_else(|| hms_lab::default_folders::RESULTS.into())
     }
 
     /// Shows a campaign, with what its folder holds already.

@@ -100,6 +100,7 @@ fn file_menu(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         ("Open settings or a script…", true, Command::Pick(Kind::Stack)),
         ("Open a campaign…", true, Command::Pick(Kind::Campaign)),
         ("Open results…", true, Command::Pick(Kind::Results)),
+        ("Choose the folder for results…", true, Command::Pick(Kind::ResultsParent)),
         ("Save the scenario", view.has_model, Command::Save(Draft::Scenario)),
         ("Save the settings", view.has_model, Command::Save(Draft::Stack)),
         (

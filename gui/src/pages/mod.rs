@@ -18,7 +18,6 @@ use crate::theme::{Colors, GAP, MARGIN, Size, bold};
 use crate::view::View;
 use crate::view::campaign::Outline;
 use crate::view::page::Page;
-use crate::view::wording::in_app;
 use crate::widgets::card::{self, region};
 
 /// All pages, with their state.
@@ -52,7 +51,7 @@ impl Pages {
 fn headline(ui: &mut Ui, area: Rect, sentence: &str) -> Rect {
     let mut top = region(ui, area.shrink2(vec2(0.0, 2.0)), "sentence");
     let height = top
-        .add(Label::new(RichText::new(in_app(sentence)).font(bold(Size::Sentence))).wrap())
+        .add(Label::new(RichText::new(sentence).font(bold(Size::Sentence))).wrap())
         .rect
         .height();
     card::split_top(area, height + 4.0).1
@@ -63,7 +62,7 @@ fn warn(ui: &mut Ui, area: Rect, warnings: &[&str]) -> Rect {
     if warnings.is_empty() {
         return area;
     }
-    let text = RichText::new(in_app(&warnings.join(" "))).color(Colors::of(ui).warn);
+    let text = RichText::new(warnings.join(" ")).color(Colors::of(ui).warn);
     let height = region(ui, area, warnings[0]).label(text).rect.height();
     card::split_top(area, height).1
 }

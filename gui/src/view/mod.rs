@@ -1,6 +1,7 @@
 //! The input of a frame: immutable models that are built off the UI thread, and the selection that
 //! all pages share.
 
+pub mod advice;
 pub mod campaign;
 pub mod distribution;
 pub mod draft;
@@ -28,7 +29,6 @@ pub mod run;
 pub mod scenario_form;
 pub mod search;
 pub mod undo;
-pub mod wording;
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
@@ -210,6 +210,8 @@ pub struct Message {
     pub is_error: bool,
     /// What happened, and what to do.
     pub text: String,
+    /// Whether the remedy is another folder for results.
+    pub offers_folder: bool,
 }
 
 /// The number of messages that are kept; older ones are dropped.
@@ -310,12 +312,17 @@ impl View {
 
     /// Tells the user what went wrong. The message does not time out.
     pub fn show_error(&mut self, text: impl Into<String>) {
-        self.add_message(Message { is_error: true, text: wording::in_app(&text.into()) });
+        self.add_message(Message { is_error: true, text: text.into(), offers_folder: false });
     }
 
     /// Tells the user what happened. The message disappears after a few seconds.
     pub fn show_info(&mut self, text: impl Into<String>) {
-        self.add_message(Message { is_error: false, text: wording::in_app(&text.into()) });
+        self.add_message(Message { is_error: false, text: text.into(), offers_folder: false });
+    }
+
+    /// Tells the user why the folder for results cannot be used, and offers to choose another.
+    pub fn offer_another_folder(&mut self, text: String) {
+        self.add_message(Message { is_error: true, text, offers_folder: true });
     }
 
     fn add_message(&mut self, message: Message) {

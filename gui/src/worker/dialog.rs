@@ -21,6 +21,7 @@ pub fn pick(workers: &mut Workers, kind: Kind) {
         Kind::Results => "Open a results folder",
         Kind::Import | Kind::ImportFolder => "Import traces, manifests or proxy settings",
         Kind::Review => "Choose the folder with the changed settings",
+        Kind::ResultsParent => "Choose a folder for results",
         Kind::Patch => "Choose the files to patch",
     });
     let path = |file: FileHandle| file.path().to_owned();
@@ -48,6 +49,9 @@ pub fn pick(workers: &mut Workers, kind: Kind) {
         Kind::Review => {
             ask(workers, dialog.pick_folder(), move |folder| Command::Review(vec![path(folder)]))
         }
+        Kind::ResultsParent => ask(workers, dialog.pick_folder(), move |folder| {
+            Command::UseResultsFolder(path(folder))
+        }),
         Kind::Patch => {
             ask(workers, dialog.pick_files(), move |files| Command::PatchFiles(paths(files)))
         }

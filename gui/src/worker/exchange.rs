@@ -13,15 +13,15 @@ use hms_results::Build;
 use hms_trial::settings::Scope;
 
 use super::{Desk, Report};
+use crate::view::advice;
 use crate::view::exchange::{ExportRequest, Exported, ImportRequest, Imported};
 use crate::view::risks::Fixed;
 
 /// Imports into a new scenario file in `folder`.
 pub fn import(desk: &Desk, request: ImportRequest, folder: &Path) {
     if let Err(error) = fs::create_dir_all(folder) {
-        let fix = "Start the app in a folder that you can write to.";
         return desk
-            .show_error(format!("Cannot write the model to {}: {error}. {fix}", folder.display()));
+            .show_error(format!("Cannot write the model to {}: {error}.", folder.display()));
     }
     let options = import::Options {
         out: free_file(folder, &request.paths),
@@ -74,7 +74,7 @@ pub fn export(desk: &Desk, request: ExportRequest) {
     let outcome = match export::export(&request.folder, &options, &|_| {}, &|| desk.control.stops())
     {
         Err(export::Error::Interrupted) => return,
-        outcome => outcome.map_err(|error| error.to_string()),
+        outcome => outcome.map_err(|error| advice::failure(&error)),
     };
     desk.report(Report::Exported(request, Box::new(outcome)));
 }
@@ -136,7 +136,7 @@ pub fn fix(desk: &Desk, model: &Inputs, risks: &Review, chosen: &[usize], files:
             &|_| {},
             stop,
         );
-        Some(Exported { request, outcome: Some(outcome.map_err(|error| error.to_string())) })
+        Some(Exported { request, outcome: Some(outcome.map_err(|error| advice::failure(&error))) })
     });
     if !stop() {
         desk.report(Report::Fixed(desk.job, Box::new(Fixed { fix, exported })));

@@ -52,7 +52,7 @@ pub enum News {
 pub(super) fn read(desk: &Desk, folder: &Path) {
     match results(folder) {
         Ok(results) => tell(desk, News::Read(results)),
-        Err(error) => desk.show_error(error.to_string()),
+        Err(error) => desk.show_failure(&*error),
     }
 }
 
@@ -86,7 +86,7 @@ pub fn experiment(desk: &Desk, work: &Work, parent: &Path, if_long: IfLong) {
     {
         match error.downcast::<InputError>() {
             Ok(mistake) => tell(desk, News::Invalid(*mistake)),
-            Err(error) => desk.show_error(error.to_string()),
+            Err(error) => desk.show_failure(&*error),
         }
     }
 }

@@ -95,7 +95,7 @@ pub fn keep(desk: &Desk, run: &RunView, folder: &Path) -> Option<PathBuf> {
         hms_lab::run::Options { out: Some(folder.to_owned()), force: true, ..Default::default() };
     let ran = hms_lab::run::run(&run.chronicle.inputs, &options, &|_| {}, &|| desk.control.stops());
     let written = ran.and_then(|outcome| Ok(outcome.folder?));
-    written.map_err(|error| desk.show_error(error.to_string())).ok()
+    written.map_err(|error| desk.show_failure(&error)).ok()
 }
 
 /// Writes a table of a results folder in some format.

@@ -188,6 +188,11 @@ impl Desk {
         self.report(Report::Error(text.into()));
     }
 
+    /// The same for an error of a library.
+    pub fn show_failure(&self, error: &(dyn std::error::Error + 'static)) {
+        self.show_error(crate::view::advice::failure(error));
+    }
+
     /// Tells the user what happened.
     pub fn show_info(&self, text: impl Into<String>) {
         self.report(Report::Info(text.into()));

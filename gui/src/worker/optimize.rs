@@ -10,10 +10,9 @@ use hms_lab::evolve::{Options, Start, scenario};
 use hms_search::{Gene, Launch, Phase, Pick, Request, SearchError, SearchPlan};
 
 use super::{Desk, Report};
-use crate::view::Study;
 use crate::view::optimization::{Optimization, Plan, Progress};
 use crate::view::search::Search;
-use crate::view::wording::in_app;
+use crate::view::{Study, advice};
 
 /// The window gets the count of trials, and a paused thread looks up, this often.
 const TICK: Duration = Duration::from_millis(200);
@@ -70,19 +69,13 @@ pub fn plan(
     }
 }
 
-/// Reports an error with a remedy that the app has, in place of one for the command line.
+/// Reports why the search cannot run.
 fn refuse(desk: &Desk, error: &SearchError) {
-    let mut text = error.to_string();
+    let mut text = advice::failure(error);
     if let Some(first) = text.get_mut(..1) {
         first.make_ascii_uppercase();
     }
-    let cause = text.lines().next().unwrap_or_default();
-    if let SearchError::NothingToTune { .. } = error {
-        text = format!("{cause}. In Model, give a service clients, and choose your settings.");
-    } else if let SearchError::NothingFails { .. } = error {
-        text = format!("{cause}. In Model, click a service and inject a fault, or raise the load.");
-    }
-    desk.report(Report::Refused(desk.job, in_app(&text)));
+    desk.report(Report::Refused(desk.job, text));
 }
 
 /// Reports what the folder of a search holds, if a generation is complete.
@@ -90,7 +83,7 @@ pub(super) fn read(desk: &Desk, folder: &Path, inputs: Option<&Inputs>) {
     if Search::is_in(folder) {
         match Optimization::read(folder, inputs) {
             Ok(read) => desk.report(Report::Optimized(desk.job, Arc::new(read))),
-            Err(error) => desk.show_error(error.to_string()),
+            Err(error) => desk.show_failure(&*error),
         }
     }
 }
@@ -105,7 +98,7 @@ pub fn read_other(desk: &Desk, folder: &Path) {
     }
     match Optimization::read(folder, None) {
         Ok(other) => desk.report(Report::OtherSearch(Arc::new(other))),
-        Err(error) => desk.show_error(error.to_string()),
+        Err(error) => desk.show_failure(&*error),
     }
 }
 
@@ -154,7 +147,7 @@ pub fn optimize(desk: &Desk, task: Task) {
     };
     match ended {
         Err(scenario::Error::Search(why @ SearchError::NothingFails { .. })) => refuse(desk, &why),
-        Err(error) if !desk.control.stops() => desk.show_error(error.to_string()),
+        Err(error) if !desk.control.stops() => desk.show_failure(&error),
         Ok(()) | Err(_) => {}
     }
 }
@@ -218,7 +211,10 @@ impl Watch<'_> {
         match event {
             scenario::Event::Phase(progress) => {
                 let doing = match progress.phase {
-                    Phase::Planned(ref estimate) => estimate.text.as_str(),
+                    Phase::Planned(ref estimate) => &format!(
+                        "This search takes about {}.",
+                        hms_search::rough_time(estimate.time)
+                    ),
                     Phase::Searching { generation, text, .. } => {
                         &format!("Generation {generation}: {text}")
                     }

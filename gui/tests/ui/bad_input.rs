@@ -230,3 +230,30 @@ fn a_file_of_another_kind_leaves_the_model_alone() {
     bench.get_by_label("Press Run to start this campaign.");
     assert_eq!(model(&bench), before);
 }
+
+#[test]
+fn a_folder_that_cannot_be_written_leads_to_the_choice_of_another() {
+    use crate::ui::bench::{click, settle, window};
+
+    // Not even root can write below a file.
+    let (_guard, path) = folder();
+    std::fs::write(path.join("file"), "").unwrap();
+    let options =
+        crate::app::Options { results: Some(path.join("file/results")), ..Default::default() };
+    let mut bench = window(crate::app::App::new(options));
+    settle(&mut bench);
+    for label in ["Draw a system", "3 Optimize", "Start optimization"] {
+        click(&mut bench, label);
+    }
+    bench.get_by_label_contains("Nothing can be written to");
+    bench.get_by_label("Choose another folder…");
+    assert!(bench.query_by_label_contains("--out").is_none());
+
+    bench.state_mut().want(Command::UseResultsFolder(path.join("other")));
+    settle(&mut bench);
+    assert!(bench.query_by_label("Choose another folder…").is_none());
+    for label in ["2 Simulate", "Policy", "Failure detector"] {
+        click(&mut bench, label);
+    }
+    assert!(path.join("other/policies/detector.rhai").is_file());
+}

@@ -76,6 +76,7 @@ pub use hms_study::outcomes::{Stopped, Workers, run_job};
 pub use hms_study::units::{percent, time_text};
 pub use pick::{Pick, pick};
 pub use plan::SearchPlan;
+pub use plan::advice::NextStep;
 pub use plan::change::{Applied, Change};
 pub use plan::conditions::Condition;
 pub use plan::error::SearchError;

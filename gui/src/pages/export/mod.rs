@@ -10,10 +10,10 @@ use super::{headline, notice, side_width, warn_if_stale};
 use crate::command::{Command, Kind};
 use crate::theme::{Colors, GAP};
 use crate::view::View;
+use crate::view::advice;
 use crate::view::exchange::{Exported, title as system_title};
 use crate::view::optimization::Optimization;
 use crate::view::page::Page;
-use crate::view::wording::in_app;
 use crate::widgets::card::{button, card, note, small, split_left, title};
 
 pub(super) fn ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
@@ -141,7 +141,7 @@ fn patch_ui(ui: &mut Ui, exported: &Exported, is_of_search: bool, commands: &mut
                 "Settings that the system has to round are simulated again, which takes a while.",
             )
         }
-        Some(Err(why)) => _ = ui.colored_label(Colors::of(ui).bad, in_app(why)),
+        Some(Err(why)) => _ = ui.colored_label(Colors::of(ui).bad, why),
         Some(Ok(patch)) => text_ui(ui, patch),
     }
 }
@@ -181,7 +181,7 @@ pub(super) fn verdict_ui(ui: &mut Ui, patch: &Outcome) {
     for omission in &patch.omitted {
         ui.colored_label(
             colors.warn,
-            format!("Not written: {}: {}", omission.setting, in_app(&omission.reason)),
+            format!("Not written: {}: {}", omission.setting, advice::of_export(&omission.reason)),
         );
     }
     if patch.is_remeasured {
@@ -192,7 +192,7 @@ pub(super) fn verdict_ui(ui: &mut Ui, patch: &Outcome) {
         ui.label(small(format!("Rounded, or a side effect: {adjusted}")));
     }
     for remark in &patch.remarks {
-        ui.label(small(in_app(remark)));
+        ui.label(small(advice::of_export(remark)));
     }
     if !patch.files.is_empty() {
         let folder =

@@ -13,11 +13,11 @@ use super::{headline, notice, side_width};
 use crate::command::{Command, Draft};
 use crate::theme::GAP;
 use crate::view::View;
+use crate::view::advice;
 use crate::view::draft::{Drafts, Model, stack_names};
 use crate::view::editing::Edit;
 use crate::view::exchange::{ImportRequest, Imported};
 use crate::view::graph::Selection;
-use crate::view::wording::in_app;
 use crate::widgets::card::{button, card, small, split_left, split_top, tab, title};
 use crate::widgets::editor::Editor;
 use crate::widgets::field::mark_assumed;
@@ -324,7 +324,7 @@ fn sentence(view: &View) -> String {
 
 /// One line, which opens to the whole note and its place.
 fn note_ui(ui: &mut Ui, note: &Note) {
-    let text = in_app(&note.text);
+    let text = advice::note(note);
     let topic = text.split([':', ';']).next().unwrap_or_default();
     let mut line = String::from_iter(topic.chars().take(NOTE_LETTERS));
     if line.len() < topic.len() {

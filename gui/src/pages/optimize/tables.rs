@@ -13,7 +13,6 @@ use crate::theme::{Colors, Size, bold};
 use crate::view::View;
 use crate::view::optimization::{Advice, Optimization, Outcome, Table};
 use crate::view::page::Page;
-use crate::view::wording::in_app;
 use crate::widgets::card::{note, small, tab, tick};
 use crate::widgets::keys;
 
@@ -106,8 +105,8 @@ fn changes_ui(
     let findings = &result.findings;
     let is_confirmed = result.verdict.finding.is_confirmed();
     if !is_confirmed && findings.left_out.is_empty() {
-        for step in &findings.next_steps {
-            ui.label(in_app(step));
+        for step in view.optimization.iter().flat_map(|search| &search.next_steps) {
+            ui.label(step);
         }
         ui.horizontal(|ui| {
             super::next_steps_ui(ui, view, commands);
@@ -141,11 +140,11 @@ fn changes_ui(
     let held_back = findings.held_back.iter().map(|held_back| held_back.section());
     let failures = findings.failures.iter().map(|failures| failures.section());
     for (heading, sentences) in held_back.chain(failures) {
-        ui.label(in_app(&format!("{heading}. {}", sentences.join(" "))));
+        ui.label(format!("{heading}. {}", sentences.join(" ")));
     }
     for note in &findings.notes {
         ui.add_space(6.0);
-        ui.label(small(in_app(note)));
+        ui.label(small(note));
     }
 }
 

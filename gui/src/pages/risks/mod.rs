@@ -18,7 +18,6 @@ use crate::command::{self, Command, RemedyAction};
 use crate::theme;
 use crate::theme::{Colors, GAP, MARGIN, Size, bold, regular};
 use crate::view::View;
-use crate::view::wording::in_app;
 use crate::widgets::card::{
     BUTTON_HEIGHT, button, card, note, region, small, split_left, split_top, tick, title,
 };
@@ -130,12 +129,12 @@ impl RisksView {
                     commands.push(Command::Remedies(RemedyAction::Toggle(position)));
                 }
             }
-            for (heading, remarks) in review.lists() {
+            for (heading, remarks) in review.whole_lists() {
                 ui.add_space(GAP / 2.0);
                 ui.separator();
                 title(ui, heading, "");
                 for remark in remarks {
-                    ui.label(in_app(&remark.text));
+                    ui.label(&remark.text);
                     place_ui(ui, remark.place.as_ref());
                 }
             }
@@ -154,7 +153,7 @@ fn without_matrix_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
             return;
         }
         Some(Ok(_)) => _ = ui.weak("There was nothing to simulate."),
-        Some(Err(why)) => _ = ui.label(in_app(why)),
+        Some(Err(why)) => _ = ui.label(why),
         None => _ = ui.label(view.drafts.first_mistake().unwrap_or_default()),
     }
     if ui.add(button("Review again")).clicked() {

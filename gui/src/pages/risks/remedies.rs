@@ -6,7 +6,6 @@ use crate::command::{Command, RemedyAction};
 use crate::theme::{Colors, GAP};
 use crate::view::exchange::Exported;
 use crate::view::risks::Fixed;
-use crate::view::wording::in_app;
 use crate::widgets::card::{BUTTON_HEIGHT, button, primary, region, small, split_top, title};
 
 pub(super) fn buttons_ui(ui: &mut Ui, commands: &mut Vec<Command>) {
@@ -78,7 +77,7 @@ fn result_ui(ui: &mut Ui, Fixed { fix, exported }: &Fixed) {
     ui.separator();
     match exported.as_ref().and_then(|exported| exported.outcome.as_ref()) {
         Some(Ok(patch)) => crate::pages::export::verdict_ui(ui, patch),
-        Some(Err(why)) => _ = ui.colored_label(colors.bad, in_app(why)),
+        Some(Err(why)) => _ = ui.colored_label(colors.bad, why),
         None if fix.recommendation.is_some() => {
             _ = ui.weak(
                 "These settings are HMS's own, so there is no patch. Add them to the \

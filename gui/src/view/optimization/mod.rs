@@ -46,6 +46,8 @@ pub struct Optimization {
     pub result: Option<StoredResult>,
     /// The verdict in words, once the search has ended.
     pub outcome: Option<Outcome>,
+    /// What to try if the search has ended without a confirmed gain.
+    pub next_steps: Vec<String>,
 }
 
 /// The charts of one objective, as the report has them.
@@ -122,7 +124,15 @@ impl Optimization {
         let family = |charts: &Charts| {
             Some(Family::of(charts.evolution.clone()?, charts.objectives.clone()))
         };
+        let next_steps = match (&result, &launch) {
+            (Some(result), _) if is_campaign => result.findings.next_steps.clone(),
+            (Some(result), Some(launch)) if !result.verdict.finding.is_confirmed() => {
+                super::advice::next_steps(launch)
+            }
+            _ => Vec::new(),
+        };
         Ok(Optimization {
+            next_steps,
             family: charts.as_ref().and_then(family),
             inputs: inputs.or(launch.as_ref().map(|launch| &launch.inputs)).cloned(),
             launch: launch.filter(|_| !is_campaign),

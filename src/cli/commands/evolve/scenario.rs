@@ -42,6 +42,7 @@ impl From<SearchError> for Failure {
             | SearchError::Stored(_)
             | SearchError::TooLittleTime { .. }
             | SearchError::NothingToTune { .. }
+            | SearchError::NothingToGain { .. }
             | SearchError::NothingFails { .. } => Failure::Invalid(error.to_string()),
             SearchError::Workers(_) => Failure::Incomplete(error.to_string()),
             SearchError::TrialFailed(_) | SearchError::CandidatesFailed { .. } => {

@@ -338,7 +338,7 @@ fn stated_sampling(visits: &Visits, notes: &mut Vec<Note>) -> Option<f64> {
         entries.map(|visit| visits.evidence[visit.evidence as usize].sampling.unwrap_or(1.0));
     let share = evidence::common(shares.clone()).unwrap_or_else(|| {
         let text = "the traced mix of requests is the true one, although their sampling differs";
-        notes.push(Note { kind: NoteKind::Assumed, text: text.to_owned(), place: None });
+        notes.push(Note::new(NoteKind::Assumed, text.to_owned(), None));
         visits.entries as f64 / shares.map(f64::recip).sum::<f64>()
     });
     (share < 1.0).then_some(share)

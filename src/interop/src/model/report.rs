@@ -21,7 +21,7 @@ const TELLING_COLUMNS: &str =
     "status code err fail success result kind type peer remote host attr tag";
 
 fn note(kind: NoteKind, text: String) -> Note {
-    Note { kind, text, place: None }
+    Note::new(kind, text, None)
 }
 
 /// What was read, repaired and left out.
@@ -90,11 +90,7 @@ pub(super) fn inputs(spans: &Spans, requests: &Requests, visits: &Visits) -> Vec
 fn table(facts: &TableFacts) -> Vec<Note> {
     let mut notes = Vec::new();
     let mut add = |kind: NoteKind, text: String| {
-        notes.push(Note {
-            kind,
-            text,
-            place: Some(Place { file: facts.file.clone(), line: None }),
-        });
+        notes.push(Note::new(kind, text, Some(Place { file: facts.file.clone(), line: None })));
     };
     if let Some(unit) = facts.assumed_unit {
         let text =

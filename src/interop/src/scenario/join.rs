@@ -106,7 +106,7 @@ impl<'a> Joined<'a> {
                     "the settings of {}, which the scenario does not have",
                     describe(scope)
                 );
-                notes.push(Note { kind: NoteKind::Ignored, text, place: Some(place) });
+                notes.push(Note::new(NoteKind::Ignored, text, Some(place)));
             }
         }
         joined

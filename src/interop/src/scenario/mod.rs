@@ -227,7 +227,7 @@ impl Notes {
     }
 
     fn assumed(&mut self, text: impl Into<String>) {
-        self.push(Note { kind: NoteKind::Assumed, text: text.into(), place: None });
+        self.push(Note::new(NoteKind::Assumed, text.into(), None));
     }
 
     fn list(&mut self, kind: NoteKind, heading: &str, items: &[impl std::fmt::Display]) {
@@ -235,6 +235,6 @@ impl Notes {
     }
 
     fn ignored(&mut self, text: String) {
-        self.push(Note { kind: NoteKind::Ignored, text, place: None });
+        self.push(Note::new(NoteKind::Ignored, text, None));
     }
 }

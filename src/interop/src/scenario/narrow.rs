@@ -143,7 +143,7 @@ fn set_peaks(peaks: &mut [Range<f64>], model: &Model, usage: &Usage, notes: &mut
     let word = if kind == NoteKind::Measured { "measured" } else { "assumed" };
     peaks.fill(Range::new([1.0, high], format!("{word}: up to {reason}")));
     let text = format!("a `peak` of {high} times the modelled load, from {reason}");
-    notes.push(Note { kind, text, place: None });
+    notes.push(Note::new(kind, text, None));
 }
 
 /// Rules out the pools that would have slowed down more between the traced loads.
@@ -240,7 +240,7 @@ fn set_pools(
             Ok(()) => (NoteKind::Read, text),
             Err(cause) => (NoteKind::Ignored, format!("{text}, since {cause}")),
         };
-        notes.push(Note { kind, text, place: Some(pool.place.clone()) });
+        notes.push(Note::new(kind, text, Some(pool.place.clone())));
     }
     processes
 }
@@ -276,7 +276,7 @@ fn hikari_sizes(
         };
         let text =
             format!("{} of HikariCP{rest}", counted(pool.connections as usize, "connection"));
-        notes.push(Note { kind, text, place: Some(pool.place.clone()) });
+        notes.push(Note::new(kind, text, Some(pool.place.clone())));
     }
     sizes
 }

@@ -14,6 +14,7 @@ use super::text::number;
 use super::work::Work;
 use super::{Notes, Options, wire, writes};
 use crate::model::{Model, QUOTA_PERIOD, Role, Service, Target, Throttling};
+use crate::note::Unstated;
 use crate::note::{Note, NoteKind};
 use crate::settings::names::is_ingress;
 use crate::settings::{DeclaredService, System, Value};
@@ -168,7 +169,7 @@ fn assume_patience(model: &Model, notes: &mut Notes) -> Duration {
     let seconds = PATIENCE_FACTOR * slowest.unwrap_or_default().as_secs_f64();
     let rounded = 10 * (seconds / 10.0).ceil() as u64;
     let patience = Duration::from_secs(PATIENCE_MIN.max(rounded));
-    notes.assumed(format!("users wait for {patience}; if not, state --patience"));
+    notes.push(Unstated::Patience(patience).into());
     patience
 }
 
@@ -307,17 +308,17 @@ fn load_rates(model: &Model, assumed: f64, options: &Options, notes: &mut Notes)
             "{source} that {} % of the requests were traced",
             number(100.0 * options.sampling)
         );
-        notes.push(Note { kind: NoteKind::Measured, text, place: None });
+        notes.push(Note::new(NoteKind::Measured, text, None));
     } else if options.sampling < 1.0 {
         notes.assumed(format!(
             "the traces are {} % of all requests",
             number(100.0 * options.sampling)
         ));
     } else {
-        notes.assumed("every request was traced; if not, state --sampling");
+        notes.push(Unstated::Sampling.into());
     }
     if options.clients.is_none() {
-        notes.assumed("requests arrive however slow the system is; if users wait, state --clients");
+        notes.push(Unstated::Clients.into());
     }
     let weight = |requests: usize| requests.max(1) as f64;
     let total: f64 = model.loads.iter().map(|load| weight(load.figures.requests)).sum();

@@ -107,7 +107,7 @@ pub(super) fn drop_ineffective(
     for ((calls, cause), (place, keys)) in dropped {
         let keys = Vec::from_iter(keys).join(", ");
         let text = format!("settings of {calls} that cannot act, since {cause}: {keys}");
-        notes.push(Note { kind: NoteKind::Ignored, text, place });
+        notes.push(Note::new(NoteKind::Ignored, text, place));
     }
     joined.scopes.retain(|(_, settings)| !settings.is_empty());
 }

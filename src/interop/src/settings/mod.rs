@@ -14,6 +14,7 @@ mod harness;
 mod istio;
 mod kubernetes;
 mod links;
+mod missing;
 pub mod names;
 mod nginx;
 mod paths;
@@ -37,6 +38,7 @@ use hms_machine::{Bytes, Duration};
 use hms_scenario::file::ScalingRate;
 use hms_scenario::model::Domain;
 pub use hms_settings::System;
+pub use missing::MissingFile;
 
 pub use self::coverage::{Coverage, UndecidedRule};
 pub use self::export::{Call, Export, Request, Service, Unsupported, value_in};

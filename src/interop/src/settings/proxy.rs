@@ -63,14 +63,14 @@ pub(super) fn add_system(found: &mut SystemSettings, system: System, declared: u
     let name = system.name();
     if declared > 0 && found.services.len() == declared {
         let text = format!("the files of {name}, which pass no requests to a service");
-        return found.notes.push(Note { kind: NoteKind::Ignored, text, place: None });
+        return found.notes.push(Note::new(NoteKind::Ignored, text, None));
     }
     if found.services[..declared].iter().any(|service| !service.calls.is_empty()) {
         let text = format!(
             "calls from other services to the backends of {name} pass it too; if they do not, \
              import its files apart"
         );
-        found.notes.push(Note { kind: NoteKind::Assumed, text, place: None });
+        found.notes.push(Note::new(NoteKind::Assumed, text, None));
     }
     found.systems.push(system);
 }

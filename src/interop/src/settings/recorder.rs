@@ -18,7 +18,7 @@ pub(super) const HOUR: Duration = Duration::from_secs(3_600);
 
 /// Adds a note.
 pub(super) fn note(found: &mut SystemSettings, kind: NoteKind, place: Place, text: String) {
-    found.notes.push(Note { kind, text, place: Some(place) });
+    found.notes.push(Note::new(kind, text, Some(place)));
 }
 
 /// The known operations, to be found by the names that files give their services.
@@ -121,7 +121,7 @@ impl Recorder<'_> {
         let value = within_range(key, &stated);
         if value != stated {
             let text = format!("`{key}` is {value}, the nearest to {stated} that the model allows");
-            self.found.notes.push(Note { kind: NoteKind::Assumed, text, place: place.clone() });
+            self.found.notes.push(Note::new(NoteKind::Assumed, text, place.clone()));
         }
         let scope = self.scope.clone();
         self.found.settings.push(Setting { scope, key: key.to_owned(), value, place });

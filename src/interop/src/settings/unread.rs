@@ -163,10 +163,12 @@ impl Unread {
         merge_repeated(notes);
         let (rest, first): (Vec<_>, Vec<_>) =
             self.0.into_iter().partition(|((weight, _), _)| *weight == Weight::Other);
-        let first = first.into_iter().map(|((weight, text), (place, count))| Note {
-            kind: if weight == Weight::Misspelled { NoteKind::Unknown } else { NoteKind::Ignored },
-            text: with_count(&text, count),
-            place: Some(place),
+        let first = first.into_iter().map(|((weight, text), (place, count))| {
+            Note::new(
+                if weight == Weight::Misspelled { NoteKind::Unknown } else { NoteKind::Ignored },
+                with_count(&text, count),
+                Some(place),
+            )
         });
         notes.splice(..0, first);
         let place = rest.first().map(|(_, (place, _))| place.clone());

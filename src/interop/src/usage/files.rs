@@ -176,7 +176,7 @@ impl Reader<'_> {
 
     fn note(&mut self, kind: NoteKind, text: &str, file: &str) {
         let place = Some(Place { file: file.to_owned(), line: None });
-        self.notes.push(Note { kind, text: text.to_owned(), place });
+        self.notes.push(Note::new(kind, text.to_owned(), place));
     }
 
     fn check_places(

@@ -122,7 +122,7 @@ pub fn measure(
                 "request rates that show a sampling ratio of {}, since --sampling states {sampling}",
                 three_digits(measured)
             );
-            notes.push(Note { kind: NoteKind::Ignored, text, place: None });
+            notes.push(Note::new(NoteKind::Ignored, text, None));
         }
     }
     usage.peak = comparison.peak();

@@ -34,7 +34,7 @@ use crate::import::files::{Found, bad};
 use crate::import::selection::{self, Selection};
 use crate::translation::{Translation, describe, endangered_writes, safe_changes};
 
-pub use hms_interop::settings::System;
+pub use hms_interop::settings::{MissingFile, System};
 pub use hms_search::Verdict;
 
 /// What to export to.

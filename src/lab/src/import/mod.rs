@@ -36,7 +36,7 @@ use self::selection::{Selection, check_has_services};
 use crate::model_check::{self, ModelCheck};
 use crate::{Stop, cost};
 
-pub use hms_interop::note::{Note, NoteKind};
+pub use hms_interop::note::{Note, NoteKind, Unstated};
 
 /// Where the scenario goes, and what the files cannot tell.
 #[derive(Clone, Debug)]

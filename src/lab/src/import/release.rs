@@ -119,7 +119,7 @@ impl Release {
             release.notes.push(Note::unknown(&text, place.clone()));
         }
         let text = format!("the release {name} of {}, with its values", folder.display());
-        release.notes.push(Note { kind: NoteKind::Read, text, place: Some(place) });
+        release.notes.push(Note::new(NoteKind::Read, text, Some(place)));
         Ok(release)
     }
 

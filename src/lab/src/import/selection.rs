@@ -227,7 +227,7 @@ fn drop_irrelevant_broken_files(parts: &mut Vec<Part>, notes: &mut Vec<Note>) {
                 "a file that cannot be read, and has no workloads or routes: {}",
                 error.cause
             );
-            notes.push(Note { kind: NoteKind::Ignored, text, place: Some(error.place.clone()) });
+            notes.push(Note::new(NoteKind::Ignored, text, Some(error.place.clone())));
         }
         matters
     });

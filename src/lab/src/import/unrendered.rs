@@ -45,5 +45,5 @@ pub(super) fn notes(releases: &[&Unrendered]) -> Vec<Note> {
         return Vec::new();
     };
     let text = format!("what they deploy; import `{}`, or {RENDERERS}", kubectl_get(releases));
-    vec![missing, Note { kind: NoteKind::Unknown, text, place: None }]
+    vec![missing, Note::new(NoteKind::Unknown, text, None)]
 }

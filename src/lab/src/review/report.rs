@@ -12,6 +12,7 @@ use super::result::{Cell, Finding, Kind, Remark, Review};
 
 /// The most changes or remarks that a report lists. JSON has them all.
 const REMARKS_SHOWN: usize = 20;
+const NOT_JUDGED: &str = "Not judged";
 /// Likewise, the most bytes of a remark on what was not judged.
 const REMARK_LENGTH: usize = 300;
 
@@ -137,7 +138,7 @@ impl Review {
     }
 
     /// What was not judged and what was changed, each under its heading if there is any.
-    pub fn lists(&self) -> Vec<(&'static str, Vec<Remark>)> {
+    pub fn whole_lists(&self) -> Vec<(&'static str, Vec<Remark>)> {
         let changes = |is_accepted| {
             let listed = self.changes.iter().filter(|change| change.is_accepted == is_accepted);
             listed
@@ -146,12 +147,22 @@ impl Review {
         };
         let mut lists = vec![
             ("Blocked", self.blocked.clone()),
-            ("Not judged", self.not_judged.iter().map(shortened).collect()),
+            (NOT_JUDGED, self.not_judged.clone()),
             ("Simulated changes", changes(false)),
             ("Accepted", changes(true)),
             ("Notes", self.notes.clone()),
         ];
         lists.retain(|(_, remarks)| !remarks.is_empty());
+        lists
+    }
+
+    /// The same, as short as a terminal needs them.
+    pub fn lists(&self) -> Vec<(&'static str, Vec<Remark>)> {
+        let mut lists = self.whole_lists();
+        for (_, remarks) in lists.iter_mut().filter(|(heading, _)| *heading == NOT_JUDGED) {
+            *remarks = remarks.iter().map(shortened).collect();
+        }
+
         for (_, remarks) in lists.iter_mut().filter(|(_, remarks)| remarks.len() > REMARKS_SHOWN) {
             let more = remarks.split_off(REMARKS_SHOWN).len();
             remarks

@@ -1,5 +1,7 @@
 //! What a user must know about a plan, and what to change if it gains nothing.
 
+use std::fmt;
+
 use hms_inputs::plausibility;
 use hms_machine::protocol::Obstacle;
 use hms_scenario::model::Service;
@@ -15,6 +17,53 @@ use crate::goals::figures::Figures;
 const ASYNC_UNDER_WAY: f64 = 0.005;
 /// Time for slower starts, and for callers to learn that the replicas are ready.
 const START_MARGIN_SECONDS: f64 = 2.0;
+
+/// What a search without a recommendation could not reach. It is displayed with the command's flags.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum NextStep {
+    /// The search was not asked to change these components.
+    IncludeGenes(Vec<String>),
+    /// The baseline has no timeouts that a search can change, as a mesh would.
+    TryMesh {
+        /// Its name.
+        baseline: String,
+        /// Whether it has retries.
+        has_retries: bool,
+    },
+    /// The baseline lacks HMS's own failure detector or supervisor.
+    TryOwnStack,
+    /// A search with this many trials, or for another objective, may gain.
+    SearchLonger(u64),
+    /// A change of the scenario, stack or campaign file, in a sentence.
+    Edit(String),
+}
+
+impl fmt::Display for NextStep {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            NextStep::IncludeGenes(names) => write!(
+                formatter,
+                "The search left out {}. Use --genes all to include that.",
+                names.join(", ")
+            ),
+            NextStep::TryMesh { baseline, has_retries } => write!(
+                formatter,
+                "Timeouts{} were out of reach: `{baseline}` has none that the search can change. \
+                 To see what a mesh would gain, use --from istio.",
+                if *has_retries { "" } else { " and retries" }
+            ),
+            NextStep::TryOwnStack => formatter.write_str(
+                "HMS's own failure detector and supervisor were out of reach. To evolve them, use \
+                 --from full.",
+            ),
+            NextStep::SearchLonger(trials) => write!(
+                formatter,
+                "A longer search (--trials {trials}) or another --objective may gain."
+            ),
+            NextStep::Edit(sentence) => formatter.write_str(sentence),
+        }
+    }
+}
 
 impl SearchPlan {
     /// How the search could improve its objectives without helping anyone, and what prevents that.
@@ -130,14 +179,17 @@ impl SearchPlan {
     }
 
     /// What a search without a recommendation could not reach, and how to include it.
-    pub(crate) fn next_steps(&self) -> Vec<String> {
+    pub fn next_steps(&self) -> Vec<NextStep> {
         if let Some(campaign) = &self.campaign {
-            return crate::plan::stated::next_steps(campaign);
+            return crate::plan::stated::next_steps(campaign)
+                .into_iter()
+                .map(NextStep::Edit)
+                .collect();
         }
         let mut steps = Vec::new();
         if !self.left_out.is_empty() {
-            let names = self.left_out.join(", ");
-            steps.push(format!("The search left out {names}. Use --genes all to include that."));
+            let names = self.left_out.iter().map(|name| (*name).to_owned());
+            steps.push(NextStep::IncludeGenes(names.collect()));
         }
         let systems = &self.inputs().stack().systems;
         let has = |component: &str| {
@@ -146,40 +198,33 @@ impl SearchPlan {
         };
         let writes = self.writes_that_nginx_repeats();
         if !has("timeout") && !writes.is_empty() {
-            steps.push(format!(
+            steps.push(NextStep::Edit(format!(
                 "Timeouts were out of reach, since nginx would then repeat these writes: {}. Give \
                  an operation `idempotent = true` if it is safe to repeat.",
                 writes.join(", ")
-            ));
+            )));
         } else if !has("timeout")
             && System::all_named(&self.inputs().stack().systems).contains(&System::Istio)
         {
-            steps.push(
+            steps.push(NextStep::Edit(
                 "Timeouts act on none of these calls: see `protocol` and `gateways`.".to_owned(),
-            );
-        } else if !has("timeout") {
-            steps.push(format!(
-                "Timeouts{} were out of reach: `{}` has none that the search can change. To see \
-                 what a mesh would gain, use --from istio.",
-                if has("retry") { "" } else { " and retries" },
-                self.baseline
             ));
+        } else if !has("timeout") {
+            steps.push(NextStep::TryMesh {
+                baseline: self.baseline.clone(),
+                has_retries: has("retry"),
+            });
         }
         if let Some(system) = systems.last().filter(|_| !has("replicas")) {
-            steps.push(format!(
+            steps.push(NextStep::Edit(format!(
                 "Replicas and probes were out of reach. On Kubernetes, start from a stack file \
                  with extends = [\"kubernetes\", \"{system}\"]."
-            ));
+            )));
         }
         if !has("health") || !has("supervisor") {
-            steps.push(
-                "HMS's own failure detector and supervisor were out of reach. To evolve them, use \
-                 --from full."
-                    .to_owned(),
-            );
+            steps.push(NextStep::TryOwnStack);
         }
-        let trials = 2 * self.search_trials;
-        steps.push(format!("A longer search (--trials {trials}) or another --objective may gain."));
+        steps.push(NextStep::SearchLonger(2 * self.search_trials));
         steps
     }
 

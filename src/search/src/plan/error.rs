@@ -48,6 +48,20 @@ pub enum SearchError {
         /// What to add to the scenario.
         advice: String,
     },
+    /// The baseline is as good as possible in the objectives, though not in others.
+    #[error(
+        "there is nothing to gain in {}: the baseline `{baseline}` has none on {seeds} seeds\n  \
+         fix: name another --objective, such as error_rate",
+        objectives.join(" or ")
+    )]
+    NothingToGain {
+        /// The keys of the objectives.
+        objectives: Vec<String>,
+        /// Name of the baseline.
+        baseline: String,
+        /// The number of seeds that were run.
+        seeds: usize,
+    },
     /// The time limit leaves too little for the gate and the verdict.
     #[error(
         "--minutes: the limit is too short. No change is recommended without the checks for harm \

@@ -3,7 +3,7 @@
 //! Flags or a campaign file give the genes, the seeds, the sizes, the method and the stages. Only
 //! this module asks whether there are episodes, a campaign or a scaled model.
 
-mod advice;
+pub(crate) mod advice;
 pub(crate) mod budget;
 pub(crate) mod change;
 pub(crate) mod conditions;

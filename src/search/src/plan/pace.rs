@@ -34,6 +34,8 @@ pub(crate) struct Pace([f64; 3]);
 pub struct Estimate {
     /// In a sentence; if it is long, with the ways to shorten it.
     pub text: String,
+    /// The time by itself.
+    pub time: Duration,
     /// Whether it is over an hour.
     pub is_long: bool,
 }
@@ -159,7 +161,7 @@ impl Pace {
                 ways_to_shorten(plan, limit).join(", ")
             );
         }
-        Estimate { text, is_long }
+        Estimate { text, time, is_long }
     }
 }
 

@@ -88,13 +88,12 @@ pub(crate) fn refuse_if_nothing_fails(
         || baseline.slo_excess > 0.0
         || plan.objectives().iter().any(is_special)
     {
-        let keys: Vec<&str> = plan.objectives().iter().map(Objective::key).collect();
-        return Err(SearchError::Request(format!(
-            "there is nothing to gain in {}: the baseline `{}` has none on {all} seeds\n  \
-             fix: name another --objective, such as error_rate",
-            keys.join(" or "),
-            plan.baseline
-        )));
+        let keys = plan.objectives().iter().map(|objective| objective.key().to_owned());
+        return Err(SearchError::NothingToGain {
+            objectives: keys.collect(),
+            baseline: plan.baseline.clone(),
+            seeds: all,
+        });
     }
     Err(SearchError::NothingFails {
         scenario: plan.inputs().scenario().name.clone(),

@@ -272,7 +272,7 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
     }
     if services.is_empty() {
         let text = "a configuration of Envoy without routes and clusters of its own".to_owned();
-        found.notes.push(Note { kind: NoteKind::Ignored, text, place: Some(sources[0].place(0)) });
+        found.notes.push(Note::new(NoteKind::Ignored, text, Some(sources[0].place(0))));
         return Ok(());
     }
     for root in documents.iter().flat_map(Document::roots) {
@@ -328,7 +328,7 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
         "Envoy: routes and clusters of {}; the rest has Envoy's defaults",
         counted(services.len(), "service")
     );
-    found.notes.push(Note { kind: NoteKind::Read, text, place: None });
+    found.notes.push(Note::new(NoteKind::Read, text, None));
     Ok(())
 }
 

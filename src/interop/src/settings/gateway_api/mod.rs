@@ -68,14 +68,14 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
     if !has_istio {
         found.settings.extend(inherited.settings(&Scope::Stack, &Policy::default()));
         let text = "a gateway has no timeout and no retry that its routes do not state".to_owned();
-        found.notes.push(Note { kind: NoteKind::Assumed, text, place: None });
+        found.notes.push(Note::new(NoteKind::Assumed, text, None));
     }
     let first = found.settings.len();
     rules.report(&inherited, found);
     rules.known.drop_obstructed(System::GatewayApi, first, found);
     found.routed.extend(rules.callees().map(str::to_owned));
     let text = format!("Gateway API: routes to {}", counted(services, "service"));
-    found.notes.push(Note { kind: NoteKind::Read, text, place: None });
+    found.notes.push(Note::new(NoteKind::Read, text, None));
     Ok(())
 }
 

@@ -176,6 +176,6 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
         counted(mesh.rules.callees().count(), "service"),
         counted(mesh.destinations.all().count(), "DestinationRule")
     );
-    found.notes.push(Note { kind: NoteKind::Read, text, place: None });
+    found.notes.push(Note::new(NoteKind::Read, text, None));
     Ok(())
 }

@@ -13,6 +13,7 @@ use super::workloads::{self, HANDLERS, PROBES, STARTUP};
 use super::{Arrangement, Manifests, Object, budgets, kustomize, placement, readiness, recognize};
 use crate::document::{Data, Document, Id, Node};
 use crate::error::BadInput;
+use crate::settings::MissingFile;
 use crate::settings::names::Names;
 use crate::settings::routing::{Dialect, Policy};
 use crate::settings::{Export, Request, Scope, Setting, System, Value};
@@ -129,8 +130,7 @@ impl Editor {
     fn write_budget(&mut self, service: &str, changes: &Policy) -> Result<(), Refusal> {
         const ONLY: Refusal = "only `maxUnavailable` is written, as a number, for a single service";
         let directory = &self.manifests.directory;
-        let name =
-            directory.find(service).ok_or("it needs your manifests; add --patch")?.to_owned();
+        let name = directory.find(service).ok_or(MissingFile::Manifests.text())?.to_owned();
         let workload = directory.apps[&name].workloads.first().ok_or(edits::NO_FIELD)?;
         let existing = self
             .manifests
@@ -432,7 +432,7 @@ fn refused_in_patch<'a>(
         .filter_map(|(key, value)| Some((key, check_limits(key, value, &others, least).err()?)))
         .chain(
             [edits::DEPENDENCIES, hms_settings::Key::Readiness.name()]
-                .map(|key| (key, "it needs your manifests; add --patch")),
+                .map(|key| (key, MissingFile::Manifests.text())),
         )
         .collect()
 }

@@ -125,7 +125,7 @@ impl Listing {
                 GATEWAY_API.join(",")
             ));
         }
-        texts.into_iter().map(|text| Note { kind: NoteKind::Unknown, text, place: None }).collect()
+        texts.into_iter().map(|text| Note::new(NoteKind::Unknown, text, None)).collect()
     }
 }
 

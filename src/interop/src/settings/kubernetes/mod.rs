@@ -196,7 +196,7 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
             "Kubernetes: replicas, probes and limits of {}",
             counted(workloads.len(), "workload")
         );
-        found.notes.push(Note { kind: NoteKind::Read, text, place: None });
+        found.notes.push(Note::new(NoteKind::Read, text, None));
     }
     found.notes.extend(manifests.addresses.notes(!found.operations.is_empty()));
     found.notes.extend(readiness::notes(manifests));

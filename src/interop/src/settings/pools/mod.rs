@@ -112,7 +112,7 @@ fn record(found: Found, names: Vec<String>, notes: &mut Vec<Note>) -> Option<Poo
         Ok(pool) => pool.map(|pool| Pool { names, ..pool }),
         Err(Unknown { reason, place }) => {
             let text = format!("the size of a pool of workers, since {reason}");
-            notes.push(Note { kind: NoteKind::Ignored, text, place: Some(place) });
+            notes.push(Note::new(NoteKind::Ignored, text, Some(place)));
             None
         }
     }

@@ -55,7 +55,7 @@ pub(in crate::settings) fn read(sources: &[Source], found: &mut SystemSettings) 
         let Ok(file) = Properties::parse(source) else { continue };
         if is_of_profile(source, &all) {
             let text = "the pool of workers of a Spring profile".to_owned();
-            found.notes.push(Note { kind: NoteKind::Ignored, text, place: Some(source.place(0)) });
+            found.notes.push(Note::new(NoteKind::Ignored, text, Some(source.place(0))));
             continue;
         }
         let name = application_name(&file);
@@ -84,7 +84,7 @@ pub(super) fn record_hikari(size: Option<Stated>, names: Vec<String>, found: &mu
         }
         _ => {
             let text = format!("the size of HikariCP's pool, since it is not from 1 to {SIZE_MAX}");
-            found.notes.push(Note { kind: NoteKind::Ignored, text, place: Some(place) });
+            found.notes.push(Note::new(NoteKind::Ignored, text, Some(place)));
         }
     }
 }

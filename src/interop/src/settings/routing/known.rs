@@ -93,7 +93,7 @@ impl Known {
         for ((to, cause, fix), (place, keys)) in dropped {
             let keys = Vec::from_iter(keys).join(", ");
             let text = format!("{keys} of calls to {}: {cause}; {fix}", to.escape_debug());
-            found.notes.push(Note { kind: NoteKind::Ignored, text, place });
+            found.notes.push(Note::new(NoteKind::Ignored, text, place));
         }
     }
 }

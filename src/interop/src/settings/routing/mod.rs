@@ -47,12 +47,10 @@ pub(super) const KEEPS_BALANCING: &str = "the files choose replicas in a way tha
     simulated, such as a hash for session affinity, which this would remove";
 
 /// Why an export adds no route for the users of a service.
-pub(super) const NO_GATEWAY_ROUTE: &str = "the files have no route of a gateway to this service, \
-    and users have no sidecar; add the file with that route to --patch";
+pub(super) const NO_GATEWAY_ROUTE: &str = super::MissingFile::GatewayRoute.text();
 
 /// What an export says when it edits a route of the mesh for users.
-pub(super) const USERS_IN_MESH: &str = "The files show no gateway for the users, so they are \
-    taken to call from pods in the mesh. If they pass a gateway, add its routes to --patch.";
+pub(super) const USERS_IN_MESH: &str = super::MissingFile::AnyGateway.text();
 
 /// Whether an export writes a parameter into a route.
 pub(super) fn is_of_routes(key: &str) -> bool {
@@ -165,7 +163,7 @@ impl Policy {
 
 /// A note about a value of a file.
 pub(super) fn note(kind: NoteKind, text: impl Into<String>, at: Node<'_>) -> Note {
-    Note { kind, text: text.into(), place: Some(at.place()) }
+    Note::new(kind, text.into(), Some(at.place()))
 }
 
 /// The note that a value is left out, which accounts for all keys below it.

@@ -201,21 +201,21 @@ impl Rules {
                     let caller = caller.escape_debug();
                     let callee = callee.escape_debug();
                     let text = format!("calls from {caller} to {callee} have the others' timeout");
-                    found.notes.push(Note { kind: NoteKind::Assumed, text, place: None });
+                    found.notes.push(Note::new(NoteKind::Assumed, text, None));
                 }
             }
             used.extend(self.report_operations(callee, &callers, found));
             let is_unused = |rule: &&Rule| !used.iter().any(|used| used.same_values(&rule.policy));
             if let Some(rule) = rules.iter().find(is_unused) {
                 let callee = callee.escape_debug();
-                found.notes.push(Note {
-                    kind: NoteKind::Ignored,
-                    text: format!(
+                found.notes.push(Note::new(
+                    NoteKind::Ignored,
+                    format!(
                         "routes to {callee} differ in timeouts or retries; its calls get those of \
                          the most general route"
                     ),
-                    place: Some(rule.place.clone()),
-                });
+                    Some(rule.place.clone()),
+                ));
             }
         }
     }

@@ -44,7 +44,7 @@ impl Run<'_> {
         let mut next_steps: Vec<_> =
             hms_study::remedies::advice_on_probes(advised).into_iter().collect();
         if !is_confirmed && self.with_replicas.is_none() {
-            next_steps.extend(plan.next_steps());
+            next_steps.extend(plan.next_steps().iter().map(ToString::to_string));
         }
 
         let changes = self.describe_winner(&held_out)?;

@@ -1,0 +1,66 @@
+//! The folder into which the app writes by itself: imports, scripts, searches and experiments.
+
+use std::path::PathBuf;
+
+use hms_results::ResultsError;
+
+use super::App;
+use crate::command::{Command, ExperimentAction, PolicyAction};
+use crate::worker::list_results;
+
+/// Whether a command begins by writing into the folder.
+pub(super) fn writes_results(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::Optimize
+            | Command::OptimizeAgain
+            | Command::Policy(PolicyAction::Begin(_))
+            | Command::Experiment(ExperimentAction::Run | ExperimentAction::OpenStudy(_))
+    )
+}
+
+impl App {
+    pub(super) fn results_folder(&self) -> PathBuf {
+        self.options.results.clone().unwrap_or_else(|| hms_lab::default_folders::RESULTS.into())
+    }
+
+    /// Finds the folders that the app or the command has written.
+    pub(super) fn list_results(&mut self) {
+        let parent = self.results_folder();
+        self.workers.start(move |desk| list_results(desk, &parent));
+    }
+
+    /// Whether the folder takes new files. If not, the user is offered to choose another.
+    pub(super) fn can_write_results(&mut self) -> bool {
+        let folder = self.results_folder();
+        let Err(ResultsError::Unwritable { source, .. }) =
+            hms_results::check_writable(&folder.join("new"))
+        else {
+            return true;
+        };
+
+        let folder = std::path::absolute(&folder).unwrap_or(folder);
+        self.view.offer_another_folder(format!(
+            "Nothing can be written to {}: {source}.",
+            folder.display()
+        ));
+        false
+    }
+
+    pub(super) fn use_results_folder(&mut self, folder: PathBuf) {
+        // A campaign gets its folder when it is opened.
+        let before = self.results_folder();
+        if let Some(study) = &mut self.view.study
+            && let Ok(name) = study.folder.strip_prefix(before)
+        {
+            study.folder = folder.join(name);
+        }
+
+        self.view.messages.retain(|message| !message.offers_folder);
+        self.options.results = Some(folder);
+        if self.can_write_results() {
+            self.view.show_info(format!("Results now go to {}.", self.results_folder().display()));
+            self.list_results();
+        }
+    }
+}
