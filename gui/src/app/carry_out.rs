@@ -59,6 +59,7 @@ impl App {
             Command::OpenExample(example) => {
                 self.begin_with(example.text(), Page::Simulate);
                 self.view.request = example.request();
+                self.view.tab = example.tab;
             }
             Command::DrawSystem => self.begin_with(BLANK, Page::Model),
             Command::Import(request) => self.import(request),

@@ -54,7 +54,7 @@ impl StartPage {
         own_system_ui(ui, commands);
         heading(ui, "Examples");
         // The descriptions of narrow cards need more lines.
-        let height = 226.0 + 0.14 * (WIDTH_MAX - ui.available_width());
+        let height = 242.0 + 0.14 * (WIDTH_MAX - ui.available_width());
         let (row, _) = ui.allocate_exact_size(vec2(ui.available_width(), height), Sense::hover());
         for (place, rect) in columns::<{ EXAMPLES.len() }>(row).into_iter().enumerate() {
             if example_ui(ui, rect, &EXAMPLES[place], self.examples[place].as_ref()) {

@@ -139,6 +139,11 @@ impl Colors {
     pub fn tint(&self, color: Color32) -> Color32 {
         self.card.lerp_to_gamma(color, 0.1)
     }
+
+    /// The colour of your settings, and of whatever else a result is compared with.
+    pub fn baseline(&self) -> Color32 {
+        self.bad
+    }
 }
 
 /// Sets the theme. Returns whether the fonts can be used: after the first call, that takes until

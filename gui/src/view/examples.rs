@@ -9,6 +9,7 @@ use hms_search::Request;
 
 use super::draft::Model;
 use super::graph::status::Health;
+use super::page::Tab;
 
 /// A built-in scenario on a card.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,6 +22,8 @@ pub struct Example {
     pub name: &'static str,
     /// The service whose calls the card marks.
     pub trouble: &'static str,
+    /// The tab of Simulate that shows it best.
+    pub tab: Tab,
     /// What its search improves, unless that is as in the command.
     objectives: &'static [&'static str],
     /// The budget of its search, if its trials are too costly for the default one.
@@ -31,12 +34,13 @@ pub struct Example {
 pub const DETECTION: [&str; 2] = ["time_to_detect", "false_alarms"];
 
 /// All examples, in the order of their cards.
-pub const EXAMPLES: [Example; 5] = [
+pub const EXAMPLES: [Example; 6] = [
     Example {
         title: "Self-healing",
         description: "Some faults pass, others need a restart. Evolve the stack for both.",
         name: "self-healing",
         trouble: "catalog",
+        tab: Tab::Services,
         objectives: &[],
         trials: None,
     },
@@ -45,6 +49,7 @@ pub const EXAMPLES: [Example; 5] = [
         description: "A database is slow for seconds, and retries keep the shop down.",
         name: "retry-storm",
         trouble: "orders-db",
+        tab: Tab::Services,
         objectives: &[],
         trials: None,
     },
@@ -53,6 +58,7 @@ pub const EXAMPLES: [Example; 5] = [
         description: "Ten services, fitted to real traces, under everyday faults.",
         name: "boutique",
         trouble: "catalog",
+        tab: Tab::Services,
         objectives: &[],
         trials: None,
     },
@@ -61,6 +67,7 @@ pub const EXAMPLES: [Example; 5] = [
         description: "Nine hosts lose a replica, a host and a zone. Watch detection and recovery.",
         name: "quickstart",
         trouble: "store",
+        tab: Tab::Services,
         objectives: &DETECTION,
         trials: Some(200),
     },
@@ -69,10 +76,23 @@ pub const EXAMPLES: [Example; 5] = [
         description: "A shop in two regions meets a faulty release and a failing service.",
         name: "shop",
         trouble: "catalogue",
+        tab: Tab::Services,
         objectives: &[],
         trials: Some(200),
     },
+    LEARNING,
 ];
+
+/// The example in which the online optimizer has something to learn.
+pub const LEARNING: Example = Example {
+    title: "Online learning",
+    description: "Stalls turn into hangs, and the stack tunes its own healing as it runs.",
+    name: "stalls-then-hangs",
+    trouble: "stock",
+    tab: Tab::Learning,
+    objectives: &[],
+    trials: Some(200),
+};
 
 /// The scenario with which a user begins to draw a system.
 pub const BLANK: &str = r#"version = 1
@@ -102,8 +122,10 @@ deadline = "5s"
 impl Example {
     /// The text of its scenario.
     pub fn text(&self) -> &'static str {
-        let path = format!("experiments/scenarios/{}.toml", self.name);
-        FILES.iter().find(|(known, _)| *known == path).map_or("", |(_, text)| text)
+        let file = format!("/{}.toml", self.name);
+        let is_it =
+            |path: &str| path.starts_with("experiments/scenarios/") && path.ends_with(&file);
+        FILES.iter().find(|(path, _)| is_it(path)).map_or("", |(_, text)| text)
     }
 
     /// What its search is asked for.

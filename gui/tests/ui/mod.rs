@@ -14,6 +14,7 @@ mod fresh;
 mod imported;
 mod kept;
 mod keys;
+mod learning;
 mod leaving;
 mod metrics;
 mod optimize;

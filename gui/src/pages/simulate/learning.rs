@@ -1,6 +1,6 @@
 //! The learning curve of a run: its error rate over time, and each change with its reason.
 
-use egui::{Align2, Label, RichText, ScrollArea, Shape, Stroke, Ui, pos2};
+use egui::{Align2, Label, Rect, RichText, ScrollArea, Shape, Stroke, Ui, pos2};
 use hms_machine::format::{compact, counted, duration};
 use hms_machine::{Duration, Instant};
 use hms_results::plots::{Change, Kind};
@@ -9,21 +9,23 @@ use crate::command::Command;
 use crate::figures::clock;
 use crate::theme::{Colors, Size, bold};
 use crate::view::View;
+use crate::view::examples::LEARNING;
 use crate::view::run::RunView;
+use crate::view::run::reasons::in_words;
 use crate::widgets::card::{note, small, title};
 use crate::widgets::legend;
 use crate::widgets::save::save_menu;
 use crate::widgets::scatter::{Axis, Scatter};
 
-/// The curve of a run, and behind it that of the run with which it is compared, or of its
-/// control.
+/// The curve of a run, and behind it that of its control, or else of the run with which it is
+/// compared.
 pub(super) fn curve_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
     let colors = Colors::of(ui);
     let mut curves = Vec::new();
-    if let Some(other) = view.overlaid() {
-        curves.push((other.name_beside(run), colors.quiet, &other.learning.rates));
-    } else if !run.learning.control.is_empty() {
-        curves.push(("without the optimizer".to_owned(), colors.quiet, &run.learning.control));
+    if !run.learning.control.is_empty() {
+        curves.push(("without the optimizer".to_owned(), colors.baseline(), &run.learning.control));
+    } else if let Some(other) = view.overlaid() {
+        curves.push((other.name_beside(run), colors.baseline(), &other.learning.rates));
     }
     curves.push((run.configuration.clone(), colors.accent, &run.learning.rates));
 
@@ -32,7 +34,9 @@ pub(super) fn curve_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut V
         for (name, color, _) in curves.iter().rev() {
             legend::entry(ui, name, legend::patch(*color));
         }
-        note(ui, &format!("error rate, smoothed over ± {}", duration(run.learning.width)));
+        legend::entry(ui, "a change is planned and rolled out", legend::patch(colors.band));
+        let width = duration(run.learning.width);
+        note(ui, &format!("error rate, smoothed over ± {width}, but not across a change"));
     });
 
     let rates = curves.iter().flat_map(|(.., curve)| curve.iter().map(|(_, rate)| *rate));
@@ -40,6 +44,18 @@ pub(super) fn curve_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut V
     let percent = |rate: f64| format!("{} %", compact(rate));
     let scatter =
         Scatter::draw(ui, (Axis::linear(run.length()), &hms_search::time_text), (up, &percent));
+
+    // A change acts on its first hosts long before it has reached all.
+    for (_, change) in tried(run) {
+        let [from, until] = [change.at, change.applied.unwrap_or(change.at)]
+            .map(|at| scatter.position([at, 0.0]).x);
+        ui.painter().rect_filled(
+            Rect::from_x_y_ranges(from..=until, scatter.plot.y_range()),
+            0.0,
+            colors.band,
+        );
+    }
+
     for (_, color, curve) in curves {
         let line = curve.iter().map(|(at, rate)| scatter.position([*at, *rate]));
         ui.painter().line(line.collect(), Stroke::new(2.2, color));
@@ -65,18 +81,21 @@ pub(super) fn curve_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut V
 }
 
 /// The changes by their numbers in the chart.
-pub(super) fn changes_ui(ui: &mut Ui, run: &RunView) {
+pub(super) fn changes_ui(ui: &mut Ui, run: &RunView, commands: &mut Vec<Command>) {
     let all = &run.chronicle.picture.changes;
     let idle = all.len() - tried(run).count();
     title(ui, "What changed, and why", &format!("{} changed nothing", counted(idle, "plan")));
     if idle == all.len() {
         ui.weak(match all.last() {
-            Some(last) => format!("Nothing changed. The last plan: {}", last.reason),
+            Some(last) => format!("Nothing changed. The last plan: {}", in_words(&last.reason)),
             None if run.chronicle.inputs.stack().optimizer.enabled => {
                 "The optimizer made no plan. It needs faults that recur, and a long run.".to_owned()
             }
             None => "These settings have no optimizer. In Model, choose `full`.".to_owned(),
         });
+        if ui.link(format!("See the example “{}”", LEARNING.title)).clicked() {
+            commands.push(Command::OpenExample(LEARNING));
+        }
     }
 
     ScrollArea::vertical().auto_shrink(false).show(ui, |ui| {
@@ -88,7 +107,7 @@ pub(super) fn changes_ui(ui: &mut Ui, run: &RunView) {
                 let state = change.state.replace('_', " ");
                 let when = small(format!("{}  {state}", clock(Instant::ZERO + at)));
                 ui.add_sized([140.0, 16.0], Label::new(when));
-                ui.add(Label::new(&change.reason).wrap());
+                ui.add(Label::new(in_words(&change.reason)).wrap());
             });
         }
     });

@@ -88,7 +88,7 @@ impl SimulatePage {
             let mut curve = card(ui, curve, "learning");
             curve.horizontal(|ui| tabs_ui(ui, view, commands));
             learning::curve_ui(&mut curve, run, view, commands);
-            return learning::changes_ui(&mut card(ui, changes, "changes"), run);
+            return learning::changes_ui(&mut card(ui, changes, "changes"), run, commands);
         }
 
         let [map, side, charts] = places(area);

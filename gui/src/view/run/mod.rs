@@ -5,6 +5,7 @@ mod figures;
 mod losses;
 mod name;
 mod pushes;
+pub mod reasons;
 mod story;
 mod timeline;
 mod windows;

@@ -135,10 +135,7 @@ fn pictures_of_the_faults_over_time_and_of_a_learning_curve() {
     click(&mut bench, "1 Model");
     compare_picture(&mut bench, "faults");
 
-    let scenario = "../experiments/scenarios/rollouts/stalls-then-hangs.toml";
-    bench.state_mut().want(Command::Open(scenario.into()));
-    settle(&mut bench);
-    for label in ["2 Simulate", "Learning"] {
+    for label in ["HMS", "Online learning"] {
         click(&mut bench, label);
     }
     assert!(bench.query_all_by_label_contains("finished").next().is_some());
