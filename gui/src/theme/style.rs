@@ -131,7 +131,8 @@ impl Colors {
         Colors::for_theme(ui.visuals().dark_mode)
     }
 
-    const fn for_theme(is_dark: bool) -> &'static Colors {
+    /// Those of the dark or the light theme.
+    pub const fn for_theme(is_dark: bool) -> &'static Colors {
         if is_dark { &Colors::DARK } else { &Colors::LIGHT }
     }
 

@@ -44,7 +44,7 @@ pub fn draw(ui: &Ui, chart: &Chart, up_text: &dyn Fn(f64) -> String) -> Scatter 
     let color_of = |position: usize| match chart.curves[position].role {
         CurveRole::Data if position > 0 && has_several => theme::curve(position),
         CurveRole::Data => colors.accent,
-        CurveRole::Baseline => colors.bad,
+        CurveRole::Baseline => colors.baseline(),
         CurveRole::Result => colors.good,
         CurveRole::Reference => colors.weak,
     };

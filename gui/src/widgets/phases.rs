@@ -32,7 +32,7 @@ pub fn look(kind: PhaseKind, colors: &Colors) -> (&'static str, Color32, Color32
 
 /// The color of the lane at a position: that of the shown run for the last.
 pub fn lane_color(fault: &OneFault, position: usize, colors: &Colors) -> Color32 {
-    if position + 1 == fault.lanes.len() { colors.accent } else { colors.bad }
+    if position + 1 == fault.lanes.len() { colors.accent } else { colors.baseline() }
 }
 
 /// The seconds that the axis shows, from a little before the fault until all is well.

@@ -3,7 +3,7 @@
 
 use egui::{Align2, Color32, Painter, Pos2, Rangef, Rect, Sense, Shape, Stroke, Ui, pos2, vec2};
 use hms_machine::format::compact;
-use hms_results::plots::{Chart, ChartCurve};
+use hms_results::plots::{Chart, ChartCurve, CurveRole};
 use hms_search::time_text;
 
 use super::card::fitted;
@@ -40,7 +40,8 @@ const SERIES: [Series; 2] = [
         of_window: |window| window.failure_rate,
     },
     Series {
-        title: "Latency p99 of all requests",
+        // The figure “Latency p99” counts a failure with the client's deadline. This one does not.
+        title: "Time to a response or failure, p99",
         column: "latency_p99_s",
         is_count: false,
         text: time_text,
@@ -94,7 +95,10 @@ impl Series {
             dots: false,
             ..ChartCurve::default()
         };
-        let other = other.map(|other| curve(other, other.name_beside(run)));
+        let other = other.map(|other| ChartCurve {
+            role: CurveRole::Baseline,
+            ..curve(other, other.name_beside(run))
+        });
         Chart {
             title: self.heading(run),
             subtitle: run.label.clone(),
@@ -161,7 +165,7 @@ pub fn time_charts(
                 colors.weak,
             );
         }
-        let curves = other.map(|other| (other, colors.weak, 1.3)).into_iter().chain([(
+        let curves = other.map(|other| (other, colors.baseline(), 1.3)).into_iter().chain([(
             run,
             colors.accent,
             1.8,

@@ -253,3 +253,30 @@ fn undo_never_brings_back_another_script_and_another_model_has_no_runs_of_the_la
     bench.state_mut().want(Command::DrawSystem);
     assert!(bench.state().view.policy.runs.is_none());
 }
+
+#[test]
+fn latency_p99_is_the_same_figure_under_services_and_under_policy() {
+    use crate::ui::bench::{SCENARIO, bench_with, click, folder, settle};
+    use hms_trial::ObjectiveKind::{LatencyAllP99, LatencyP99};
+
+    let (_guard, results) = folder();
+    let options = crate::app::Options { results: Some(results), ..Default::default() };
+    let mut bench =
+        bench_with(options, &SCENARIO.replace("replicas = 3\n", "replicas = 3\nerrors = 0.9\n"));
+    settle(&mut bench);
+    click(&mut bench, "2 Simulate");
+
+    let run = bench.state().view.run().unwrap().clone();
+    let [of_all, of_successes] = [LatencyAllP99, LatencyP99]
+        .map(|kind| hms_search::time_text(run.chronicle.value(kind).unwrap()));
+    assert_ne!(of_all, of_successes);
+    assert_eq!([&run.figures[1].name, &run.figures[1].value], ["Latency p99", &of_all]);
+    assert_eq!(bench.get_all_by_label_contains("Latency p99").count(), 1, "no chart has its name");
+
+    for label in ["Policy", "Failure detector"] {
+        click(&mut bench, label);
+    }
+    bench.get_by_label("Latency p99");
+    let figures = &bench.state().view.policy.runs.as_ref().unwrap().figures;
+    assert!(figures.iter().any(|figure| figure.objective.kind == Some(LatencyAllP99)));
+}

@@ -175,3 +175,22 @@ fn a_run_of_a_model_that_is_in_no_file_has_a_command_too() {
     let stored = hms_results::read(copied.strip_prefix("hms replay ").unwrap().as_ref()).unwrap();
     assert_eq!(stored.manifest().trace_hash, bench.state().view.run().unwrap().chronicle.hash);
 }
+
+#[test]
+fn your_settings_behind_another_run_have_the_role_and_the_colour_of_the_baseline() {
+    let mut bench = ran(Tab::Services);
+    click(&mut bench, "Same faults without healing");
+
+    let view = &bench.state().view;
+    let (_, chart) =
+        crate::widgets::time_charts::for_saving(view.run().unwrap(), view).next().unwrap();
+    let behind = chart().curves.remove(1);
+    assert_eq!(
+        (behind.name.as_str(), behind.role),
+        ("default", hms_results::plots::CurveRole::Baseline)
+    );
+
+    let color = egui::epaint::ColorMode::Solid(crate::theme::Colors::for_theme(true).baseline());
+    let is_its_line = |drawn: &egui::epaint::ClippedShape| matches!(&drawn.shape, egui::Shape::Path(line) if line.stroke.color == color && line.points.len() > 5);
+    assert!(bench.output().shapes.iter().any(is_its_line));
+}

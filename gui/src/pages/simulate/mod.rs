@@ -367,7 +367,11 @@ fn legend_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command
         view.runs.iter().rev().filter(|other| other.is_comparable_with(run)).peekable();
     if others.peek().is_some() {
         let name = overlaid.map_or_else(|| "nothing".to_owned(), |other| other.name_beside(run));
-        let name = RichText::new(name).font(bold(Size::Small)).color(colors.weak);
+        let name = RichText::new(name).font(bold(Size::Small)).color(if overlaid.is_some() {
+            colors.baseline()
+        } else {
+            colors.weak
+        });
         let combo = ComboBox::new("overlay", "").selected_text(name).show_ui(ui, |ui| {
             if ui.selectable_label(overlaid.is_none(), "nothing").clicked() {
                 commands.push(Command::Overlay(None));

@@ -8,7 +8,6 @@ use egui::{
 use hms_lab::campaign_charts::titles;
 use hms_lab::comparison::{Better, Compared};
 use hms_search::{Objective, percent};
-use hms_trial::ObjectiveKind;
 
 use crate::command::{Command, Draft, Kind, PolicyAction};
 use crate::figures::NOTHING;
@@ -182,7 +181,7 @@ fn buttons_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
 /// A row for each seed, with the failed requests of both policies over time.
 fn lanes_ui(ui: &mut Ui, runs: &PolicyRuns, commands: &mut Vec<Command>) {
     let colors = Colors::of(ui);
-    let lane_colors = [colors.bad, colors.accent];
+    let lane_colors = [colors.baseline(), colors.accent];
     ui.horizontal(|ui| {
         ui.label(
             RichText::new("Failed requests over time, after the warm-up").font(bold(Size::Body)),
@@ -277,11 +276,7 @@ fn figure_ui(ui: &mut Ui, figure: &Compared) {
     };
 
     let name = titles::of_objective(&objective);
-    ui.label(match figure.objective.kind {
-        Some(ObjectiveKind::LatencyAllP99) => format!("{name} of all requests"),
-        _ if has_long_unit => format!("{name} {unit}"),
-        _ => name,
-    });
+    ui.label(if has_long_unit { format!("{name} {unit}") } else { name });
     let values = format!("{} → {}", text(built_in.mean), text(own.mean));
     ui.label(RichText::new(values).font(bold(Size::Body)).color(color));
 

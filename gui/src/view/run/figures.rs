@@ -33,10 +33,10 @@ pub(super) fn figures(chronicle: &Chronicle) -> [Figure; 4] {
         help: meaning(objective.name()).to_owned(),
     };
     let mut errors = figure("Error rate", ObjectiveKind::ClientLoss, percent);
-    let mut latency = figure("Latency p99", ObjectiveKind::LatencyP99, time_text);
+    let mut latency = figure("Latency p99", ObjectiveKind::LatencyAllP99, time_text);
     let mut detection = figure("Time to detect, p99", ObjectiveKind::DetectionP99, time_text);
     let mut restore = figure("Time to restore service", ObjectiveKind::RestoreMean, time_text);
-    "of successful requests".clone_into(&mut latency.note);
+    "failures count as slow".clone_into(&mut latency.note);
     // A censored time counts as the length of the run.
     let is_censored = |seconds: f64| seconds >= chronicle.end().as_secs_f64();
     let times: Vec<f64> =
