@@ -148,7 +148,7 @@ pub struct App {
     /// Runs that were opened from a search or sweep. A click there repeats them, so they are not
     /// listed as recent, and quitting does not warn about them.
     derived: BTreeSet<u64>,
-    /// Whether the user has just gone from such a run to Export.
+    /// Whether the user has been only to Export and Experiments since such a run was shown.
     has_left_fault: bool,
     /// The text of a stack that was taken from a search. As long as it is not edited, another may
     /// take its place.

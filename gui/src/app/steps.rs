@@ -27,10 +27,13 @@ impl App {
     pub(super) fn go(&mut self, page: Page) {
         self.return_to_run();
         let view = &mut self.view;
-        // A held-out fault is still there after a look at what can be exported of it.
-        let returns_to_fault = std::mem::take(&mut self.has_left_fault);
-        self.has_left_fault = (view.page, page) == (Page::Simulate, Page::Export)
+        // A held-out fault is still there after a visit to pages that cannot change the model.
+        let returns_to_fault = self.has_left_fault;
+        let shows_fault = view.page == Page::Simulate
             && view.shown.is_some_and(|run| self.derived.contains(&run.0));
+        self.has_left_fault = (shows_fault || self.has_left_fault)
+            && matches!(page, Page::Export | Page::Experiments);
+
         view.page = page;
         view.has_model |= page != Page::Start;
         view.messages.retain(|message| message.is_error);

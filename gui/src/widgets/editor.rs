@@ -1,17 +1,20 @@
-//! A text editor for TOML and scripts that underlines mistakes.
+//! A text editor for TOML and scripts that numbers its lines and underlines mistakes.
 
 use std::ops::Range;
 use std::path::PathBuf;
 
 use egui::text::{CCursor, CCursorRange, LayoutJob, TextFormat};
 use egui::{
-    Color32, FontId, Galley, Id, Label, RichText, ScrollArea, Sense, Stroke, TextBuffer, TextEdit,
-    TextStyle, Ui, Vec2, Visuals,
+    Align2, Color32, FontId, Galley, Id, Label, Margin, Pos2, RichText, ScrollArea, Sense, Stroke,
+    TextBuffer, TextEdit, TextStyle, Ui, Vec2, Visuals,
 };
 
 use crate::command::{Command, Draft};
 use crate::theme;
 use crate::view::draft::{DraftText, Drafts};
+
+/// The room for the numbers of lines, in points.
+const NUMBERS_WIDTH: i8 = 42;
 
 /// State of an editor.
 #[derive(Default)]
@@ -88,7 +91,7 @@ impl Editor {
         if self.buffer != draft.text {
             draft.text.clone_into(&mut self.buffer);
         }
-        let mut area = ScrollArea::both().id_salt(name).auto_shrink(false);
+        let mut area = ScrollArea::vertical().id_salt(name).auto_shrink(false);
         if self.file != draft.path {
             self.file.clone_from(&draft.path);
             area = area.scroll_offset(Vec2::ZERO);
@@ -98,8 +101,8 @@ impl Editor {
         spans.sort_by_key(|span| span.start);
         // The id holds the history of undo, which must not bring back the text of another file.
         let id = ui.make_persistent_id((name, &draft.path));
-        let mut layouter = |ui: &Ui, buffer: &dyn TextBuffer, _wrap: f32| {
-            layout(ui, buffer.as_str(), comment, &spans)
+        let mut layouter = |ui: &Ui, buffer: &dyn TextBuffer, width: f32| {
+            layout(ui, buffer.as_str(), comment, &spans, width)
         };
         let jump = self
             .jump
@@ -119,9 +122,11 @@ impl Editor {
                 // Tab leaves the editor, as it leaves every other field; TOML needs no tabs.
                 .lock_focus(false)
                 .desired_width(f32::INFINITY)
+                .margin(Margin { left: NUMBERS_WIDTH, ..Margin::symmetric(4, 2) })
                 .desired_rows(20)
                 .layouter(&mut layouter);
             let mut output = edit.show(ui);
+            draw_line_numbers(ui, &output.galley, output.galley_pos);
             let label = name.to_owned();
             output.response.response.widget_info(|| {
                 egui::WidgetInfo::labeled(
@@ -146,23 +151,38 @@ impl Editor {
     }
 }
 
+/// Writes the number of each visible line beside its first row. The text begins at `corner`.
+fn draw_line_numbers(ui: &Ui, galley: &Galley, corner: Pos2) {
+    let font = TextStyle::Monospace.resolve(ui.style());
+    let lines = galley.rows.split_inclusive(|row| row.ends_with_newline);
+    for (number, rows) in (1..).zip(lines) {
+        let place = rows[0].rect().translate(corner.to_vec2());
+        if ui.clip_rect().y_range().intersects(place.y_range()) {
+            let at = Pos2::new(corner.x - 8.0, place.top());
+            ui.painter().text(at, Align2::RIGHT_TOP, number, font.clone(), weak(ui.visuals()));
+        }
+    }
+}
+
 fn put_cursor(ui: &Ui, id: Id, at: usize, state: &mut egui::text_edit::TextEditState) {
     state.cursor.set_char_range(Some(CCursorRange::one(CCursor::new(at))));
     state.clone().store(ui.ctx(), id);
     ui.memory_mut(|memory| memory.request_focus(id));
 }
 
-/// The text with comments and headings in their colours, and mistakes underlined.
+/// The text with comments and headings in their colours, and mistakes underlined. Lines wrap at
+/// `width`.
 fn layout(
     ui: &Ui,
     text: &str,
     comment_mark: &str,
     wrong: &[Range<usize>],
+    width: f32,
 ) -> std::sync::Arc<Galley> {
     let font = TextStyle::Monospace.resolve(ui.style());
     let bad = theme::text(ui.visuals(), theme::BAD);
     let mut job = LayoutJob::default();
-    job.wrap.max_width = f32::INFINITY;
+    job.wrap.max_width = width;
     let mut start = 0;
     for line in text.split_inclusive('\n') {
         let end = start + line.len();

@@ -137,7 +137,7 @@ fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
     let seed = shown.chronicle.inputs.seed().0;
     let line = bench.state().view.command_of(&shown).unwrap();
     assert_eq!(line, format!("hms run self-healing --stack {} --seed {seed}", search.display()));
-    for step in ["4 Export", "2 Simulate"] {
+    for step in ["4 Export", "2 Simulate", "Experiments", "4 Export", "Experiments", "2 Simulate"] {
         click(&mut bench, step);
     }
     assert_eq!(bench.state().view.shown, Some(shown.id));

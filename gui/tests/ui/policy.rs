@@ -280,3 +280,30 @@ fn latency_p99_is_the_same_figure_under_services_and_under_policy() {
     let figures = &bench.state().view.policy.runs.as_ref().unwrap().figures;
     assert!(figures.iter().any(|figure| figure.objective.kind == Some(LatencyAllP99)));
 }
+
+#[test]
+fn the_editor_numbers_the_lines_of_a_template_and_cuts_none() {
+    use crate::ui::bench::{click, new_user, settle};
+
+    let (_folder, mut bench) = new_user();
+    settle(&mut bench);
+    for label in ["Draw a system", "2 Simulate", "Policy", "Failure detector"] {
+        click(&mut bench, label);
+    }
+
+    let texts = || {
+        bench.output().shapes.iter().filter_map(|drawn| match &drawn.shape {
+            egui::Shape::Text(text) => Some((text, drawn.clip_rect)),
+            _ => None,
+        })
+    };
+    let template = &bench.state().view.drafts.script.text;
+    let (script, clip) = texts().find(|(text, _)| text.galley.text() == template).unwrap();
+    assert!(script.pos.x + script.galley.size().x <= clip.right());
+
+    let beside =
+        texts().filter(|(text, other)| text.pos.x < script.pos.x && other.intersects(clip));
+    let numbers: Vec<usize> =
+        beside.filter_map(|(text, _)| text.galley.text().parse().ok()).collect();
+    assert_eq!(numbers[..5], [1, 2, 3, 4, 5]);
+}

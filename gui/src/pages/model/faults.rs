@@ -208,7 +208,10 @@ impl Timeline {
         keys::frame(ui, &body);
 
         let [to, longer] = new.map(|seconds| Duration::from_millis((1e3 * seconds).round() as u64));
-        let help = format!("From {} on, for {}", time_text(new[0]), time_text(new[1]));
+        let mut help = format!("From {} on, for {}", time_text(new[0]), time_text(new[1]));
+        if matches!(rule.kind, model::FaultKind::Crash { .. }) {
+            help += ". Then the host has to boot.";
+        }
         if body.dragged() || end.dragged() {
             body.show_tooltip_text(&help);
             return None;

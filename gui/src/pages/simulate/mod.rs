@@ -216,7 +216,7 @@ impl SimulatePage {
 /// Warns as the command does of a lost quorum and of idle settings, and returns the rest of the area.
 fn warn_of_run(ui: &mut Ui, area: Rect, run: &RunView) -> Rect {
     let idle = run.warnings.iter().take(WARNINGS_SHOWN).map(|text| format!("Warning: {text}."));
-    let warnings: Vec<String> = run.chronicle.lost_quorum.iter().cloned().chain(idle).collect();
+    let warnings: Vec<String> = run.lost_quorum.iter().cloned().chain(idle).collect();
     warn(ui, area, &warnings.iter().map(String::as_str).collect::<Vec<_>>())
 }
 

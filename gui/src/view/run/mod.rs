@@ -5,6 +5,7 @@ mod figures;
 mod losses;
 mod name;
 mod pushes;
+mod quorum;
 pub mod reasons;
 mod story;
 mod timeline;
@@ -48,6 +49,8 @@ pub struct RunView {
     pub slos: Vec<Figure>,
     /// What its files say that cannot have its effect.
     pub warnings: Vec<String>,
+    /// When and why it had no quorum, as a warning.
+    pub lost_quorum: Option<String>,
     /// Its pushes of configuration.
     pub pushes: Vec<Push>,
     /// Its error rate over time.
@@ -237,6 +240,7 @@ impl RunView {
             warnings,
             pushes,
             slos: figures::slos(&chronicle),
+            lost_quorum: quorum::warning(&chronicle),
             learning: chronicle.picture.learning_curve(),
             figures: figures::figures(&chronicle),
             graph: Graph::of(chronicle.inputs.scenario()),

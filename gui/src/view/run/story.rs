@@ -252,7 +252,8 @@ fn happening(chronicle: &Chronicle, episode: &Episode) -> String {
     let lasting = match end_of(chronicle, episode).filter(|end| *end < chronicle.end()) {
         Some(end) if end == episode.start => String::new(),
         Some(end) => {
-            format!(" for {}", time_text(end.saturating_since(episode.start).as_secs_f64()))
+            let length = time_text(end.saturating_since(episode.start).as_secs_f64());
+            format!(" for {length}{}", booting(chronicle, episode, end).unwrap_or_default())
         }
         None => format!(" from {} on", time_text(episode.start.as_secs_f64())),
     };
@@ -261,6 +262,16 @@ fn happening(chronicle: &Chronicle, episode: &Episode) -> String {
         format!("The fault “{}” {verb}", episode.name)
     });
     format!("{what}{lasting}")
+}
+
+/// Why the hosts of a crash were `up` later than its stated length says.
+fn booting(chronicle: &Chronicle, episode: &Episode, up: Instant) -> Option<String> {
+    let scheduled = chronicle.schedule.faults.get(episode.fault.index())?.end?;
+    let [stated, boot] =
+        [scheduled.saturating_since(episode.start), up.saturating_since(scheduled)]
+            .map(|time| time_text(time.as_secs_f64()));
+    (episode.kind == "crash" && scheduled < up)
+        .then(|| format!(" ({stated}, and {boot} until it had booted)"))
 }
 
 /// The target and a verb; `None` for kinds and targets that have no short wording.
@@ -423,7 +434,10 @@ mod tests {
         let quick = format!("{crash}\n[cluster.host]\nboot = \"0.4s\"");
         let run = RunView::new(RunId(2), Origin::default(), chronicle_with(&quick, 1));
         let sentence = run.injection_sentence("mine", None).unwrap();
-        assert!(sentence.starts_with("n1 was down for 2.4 s, "), "{sentence}");
+        assert!(
+            sentence.starts_with("n1 was down for 2.4 s (2 s, and 400 ms until it had booted), "),
+            "{sentence}"
+        );
         assert_eq!(run.story.band_at(3.5, 0.0), None);
     }
 }
