@@ -185,6 +185,8 @@ pub enum Command {
     /// Write the shown run among the results, since no files state it, and copy the command that
     /// replays it.
     KeepForCommand,
+    /// The same for the model, and the command that searches it.
+    KeepForSearch,
     /// Write a chart of the shown run.
     ExportPicture(hms_results::plots::Kind, hms_results::plots::Format),
     /// Write a chart that is on screen.

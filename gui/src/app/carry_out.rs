@@ -25,6 +25,11 @@ impl App {
                     context.copy_text(line);
                 }
             }
+            Command::KeepForSearch => {
+                if let Some(line) = self.keep_for_search() {
+                    context.copy_text(line);
+                }
+            }
             Command::Quit => self.quit(context),
             Command::Leave(may_quit) => {
                 self.view.losses = None;
@@ -253,6 +258,7 @@ impl App {
             // These need the window: see `carry_out_in`.
             Command::Copy(_)
             | Command::KeepForCommand
+            | Command::KeepForSearch
             | Command::Quit
             | Command::Leave(_)
             | Command::Screenshot(_) => {}

@@ -11,7 +11,7 @@ use hms_results::{MANIFEST, Table, export, plots};
 use super::App;
 use crate::command::{Command, Draft};
 use crate::view::Study;
-use crate::view::draft::{DraftText, quoted};
+use crate::view::draft::DraftText;
 use crate::view::experiment::CampaignFiles;
 use crate::view::page::Page;
 use crate::view::run::RunView;
@@ -267,7 +267,7 @@ impl App {
     }
 
     /// The shown run with a name for its folder, unless it cannot be kept. The user is told why.
-    fn run_to_keep(&mut self) -> Option<(Arc<RunView>, String)> {
+    pub(super) fn run_to_keep(&mut self) -> Option<(Arc<RunView>, String)> {
         let refusal = match self.view.run() {
             None => "There is no run to keep.",
             Some(run) if run.forked.is_some() => {
@@ -288,27 +288,6 @@ impl App {
         if let Some((run, name)) = self.run_to_keep() {
             self.ask_where_to_write(&name, Writing::Run(run));
         }
-    }
-
-    /// Writes the shown run among the results, and returns the command that replays it.
-    pub(super) fn keep_for_command(&mut self) -> Option<String> {
-        let (run, name) = self.run_to_keep()?;
-        if !self.can_write_results() {
-            return None;
-        }
-
-        // With a part of its id in the name, it can replace only itself.
-        let folder =
-            self.results_folder().join(format!("{name}-{:.8}", run.chronicle.inputs.run_id()));
-        let folder = std::path::absolute(&folder).unwrap_or(folder);
-        let line = format!("hms replay {}", quoted(&folder));
-
-        self.workers.start(move |desk| {
-            if let Some(folder) = keep(desk, &run, &folder) {
-                desk.show_info(format!("Copied. The command replays {}.", folder.display()));
-            }
-        });
-        Some(line)
     }
 
     /// Saves a table of the shown run, as `hms export` does. Incidents also get their seed.
@@ -420,7 +399,7 @@ impl App {
             Writing::Window => self.screenshot = Some(path),
             Writing::Run(run) => {
                 self.workers.start(move |desk| {
-                    if let Some(folder) = keep(desk, &run, &path) {
+                    if let Some(folder) = keep(desk, &run.chronicle.inputs, &path) {
                         desk.report(Report::Kept(run.id, folder));
                     }
                 });

@@ -2,11 +2,14 @@
 
 use std::path::PathBuf;
 
-use hms_results::ResultsError;
+use hms_inputs::Inputs;
+use hms_results::{ResultsError, SCENARIO, STACK};
 
 use super::App;
+use super::trials::MISTAKES;
 use crate::command::{Command, ExperimentAction, PolicyAction};
-use crate::worker::list_results;
+use crate::view::draft::quoted;
+use crate::worker::{keep, list_results};
 
 /// Whether a command begins by writing into the folder.
 pub(super) fn writes_results(command: &Command) -> bool {
@@ -45,6 +48,49 @@ impl App {
             folder.display()
         ));
         false
+    }
+
+    /// Writes the shown run among the results, and returns the command that replays it.
+    pub(super) fn keep_for_command(&mut self) -> Option<String> {
+        let (run, _) = self.run_to_keep()?;
+        let folder = self.keep_among_results(run.chronicle.inputs.clone())?;
+        Some(format!("hms replay {}", quoted(&folder)))
+    }
+
+    /// Writes a run of the model among the results, and returns the command that searches its files.
+    pub(super) fn keep_for_search(&mut self) -> Option<String> {
+        let Some(inputs) = self.view.drafts.inputs.clone() else {
+            self.view.show_error(MISTAKES);
+            return None;
+        };
+
+        let folder = self.keep_among_results(inputs)?;
+        let [scenario, stack] = [SCENARIO, STACK].map(|file| quoted(&folder.join(file)));
+        let flags = self.view.request.flags();
+        Some(format!(
+            "hms evolve {scenario} --stack {stack}{flags} --seed {}",
+            self.view.drafts.seed
+        ))
+    }
+
+    /// Begins to write a run, and returns its folder.
+    fn keep_among_results(&mut self, inputs: Inputs) -> Option<PathBuf> {
+        if !self.can_write_results() {
+            return None;
+        }
+
+        // With a part of its id in the name, it can replace only itself.
+        let name = format!("{}-{}-{:.8}", inputs.scenario().name, inputs.seed().0, inputs.run_id());
+        let folder = self.results_folder().join(name);
+        let folder = std::path::absolute(&folder).unwrap_or(folder);
+
+        let place = folder.clone();
+        self.workers.start(move |desk| {
+            if let Some(folder) = keep(desk, &inputs, &place) {
+                desk.show_info(format!("Copied. The command reads {}.", folder.display()));
+            }
+        });
+        Some(folder)
     }
 
     pub(super) fn use_results_folder(&mut self, folder: PathBuf) {

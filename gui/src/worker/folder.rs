@@ -90,10 +90,10 @@ pub fn open(desk: &Desk, id: RunId, path: &Path) {
 
 /// Writes a run that is in memory as a results folder. It is run once more, since tables hold more
 /// than a window keeps. Returns the folder, or reports why there is none.
-pub fn keep(desk: &Desk, run: &RunView, folder: &Path) -> Option<PathBuf> {
+pub fn keep(desk: &Desk, inputs: &hms_inputs::Inputs, folder: &Path) -> Option<PathBuf> {
     let options =
         hms_lab::run::Options { out: Some(folder.to_owned()), force: true, ..Default::default() };
-    let ran = hms_lab::run::run(&run.chronicle.inputs, &options, &|_| {}, &|| desk.control.stops());
+    let ran = hms_lab::run::run(inputs, &options, &|_| {}, &|| desk.control.stops());
     let written = ran.and_then(|outcome| Ok(outcome.folder?));
     written.map_err(|error| desk.show_failure(&error)).ok()
 }

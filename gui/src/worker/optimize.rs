@@ -21,6 +21,7 @@ const TIME_LEFT_MIN: Duration = Duration::from_secs(90);
 /// Fewer trials say little about the pace.
 const PACE_TRIALS_MIN: u32 = 40;
 
+const MEASURING: &str = "Measuring the baseline…";
 const CHOOSING: &str = "Choosing the winner on new seeds, and removing needless changes…";
 const CONFIRMING: &str = "Confirming the gain on seeds that the search never used…";
 
@@ -107,7 +108,7 @@ pub fn optimize(desk: &Desk, task: Task) {
     let progress = Progress { job: desk.job, ..Progress::default() };
     let state = Mutex::new(State { progress, trials_run: 0, shown: Instant::now() });
     let watch = Watch { desk, began: Instant::now(), state };
-    watch.begin("Measuring the baseline…", None);
+    watch.begin(MEASURING, None);
     let ended = match task {
         Task::Campaign(study, start) => {
             let problem = hms_search::load(&study.campaign)
@@ -178,13 +179,14 @@ impl Watch<'_> {
     fn begin(&self, doing: &str, trials: Option<(u64, u64)>) {
         let progress = &mut self.state.lock().unwrap_or_else(PoisonError::into_inner).progress;
         doing.clone_into(&mut progress.doing);
-        (progress.done, progress.expected) = trials.unwrap_or((progress.done, 0));
+        let (done, expected) = trials.unwrap_or((progress.done, 0));
+        progress.count(done, expected);
         self.desk.report(Report::Optimizing(progress.clone()));
     }
 
     fn count_trial(&self) {
         let state = &mut *self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        state.progress.done += 1;
+        state.progress.count(state.progress.done + 1, state.progress.expected);
         state.trials_run += 1;
         if state.trials_run >= PACE_TRIALS_MIN {
             state.progress.pace = Some((self.began.elapsed() / state.trials_run).as_secs_f64());
@@ -201,6 +203,8 @@ impl Watch<'_> {
         folder: &Path,
         start: Start,
     ) -> Result<(), scenario::Error> {
+        self.begin(MEASURING, Some((0, problem.expected_trials())));
+
         let options = Options { out: Some(folder.to_owned()), start, ..Options::default() };
         let read = || read(self.desk, folder, Some(problem.inputs()));
         let show = |event| self.show(event, read);

@@ -162,3 +162,47 @@ fn a_search_without_a_change_names_controls_and_draws_no_before_and_after() {
     assert!(bench.query_by_label_contains("--").is_none());
     assert!(bench.query_by_label("Where the time goes").is_none());
 }
+
+#[test]
+fn the_search_of_a_drawn_model_has_a_command_whose_files_are_that_model() {
+    let (_folder, mut bench) = new_user();
+    settle(&mut bench);
+    for label in ["Draw a system", "3 Optimize"] {
+        click(&mut bench, label);
+    }
+    limit_trials(&mut bench, 300);
+
+    bench.get_by_label("Copy the command").click_accesskit();
+    bench.step();
+    let copied = bench.output().platform_output.commands.iter().find_map(|command| match command {
+        egui::OutputCommand::CopyText(text) => Some(text.clone()),
+        _ => None,
+    });
+    settle(&mut bench);
+
+    let copied = copied.unwrap();
+    let words: Vec<&str> = copied.split(' ').collect();
+    let ["hms", "evolve", scenario, "--stack", stack, ..] = words[..] else { panic!("{copied}") };
+    assert!(copied.contains(" --trials 300") && copied.ends_with(" --seed 1"), "{copied}");
+    let model = bench.state().view.drafts.inputs.as_ref().unwrap();
+    assert_eq!(std::fs::read_to_string(scenario).unwrap(), model.scenario_text());
+    assert!(hms_inputs::input_files::read_stack(stack.as_ref()).unwrap() == *model.stack());
+}
+
+#[test]
+fn the_bar_of_a_search_starts_near_its_beginning_and_never_falls_back() {
+    let (_folder, mut bench) = self_healing();
+    bench.state_mut().view.request.genes = vec!["ladder.isolation_first".to_owned()];
+    limit_trials(&mut bench, 60);
+
+    let mut seen = Vec::new();
+    bench.state_mut().want(Command::Optimize);
+    crate::ui::bench::until(&mut bench, "the end", |app| {
+        seen.extend(app.view.optimizing.clone());
+        app.view.optimizing.is_none()
+    });
+
+    let shares: Vec<f32> = seen.iter().map(|progress| progress.share).collect();
+    assert!(shares.is_sorted() && shares[shares.len() - 1] > 0.0, "{shares:?}");
+    assert!(seen.iter().all(|progress| progress.done == 0 || progress.expected > 0), "{seen:?}");
+}

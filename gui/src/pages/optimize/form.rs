@@ -163,7 +163,7 @@ fn campaign_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
 fn foot_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     if let Some(progress) = &view.optimizing {
         ui.label(small(progress.text()));
-        progress_bar(ui, progress.done as f32 / progress.expected.max(progress.done + 50) as f32);
+        progress_bar(ui, progress.share);
         ui.columns_const(|[left, right]| {
             if left.add(button(if view.is_paused { "Continue" } else { "Pause" })).clicked() {
                 commands.push(Command::PauseOptimizing(!view.is_paused));
@@ -189,8 +189,7 @@ fn foot_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     ui.add_space(4.0);
     if !has_lost_campaign && view.start.is_empty() && ui.link("Copy the command").clicked() {
         let of_campaign = view.study.as_ref().map(|study| study.command_line());
-        let unsaved = "The command needs files: save the scenario and the settings first (File).";
         let line = of_campaign.or_else(|| view.drafts.evolve_line(&view.request));
-        commands.push(line.map_or_else(|| Command::ShowError(unsaved.to_owned()), Command::Copy));
+        commands.push(line.map_or(Command::KeepForSearch, Command::Copy));
     }
 }

@@ -58,9 +58,20 @@ pub struct Progress {
     pub expected: u64,
     /// The seconds from one trial to the next, once enough have run to tell.
     pub pace: Option<f64>,
+    /// How full its bar is. It never falls, although more trials may be expected later.
+    pub share: f32,
 }
 
 impl Progress {
+    /// Takes new counts of the trials.
+    pub fn count(&mut self, done: u64, expected: u64) {
+        (self.done, self.expected) = (done, expected);
+        if expected > 0 {
+            // A search that outlasts its estimate is not shown as complete.
+            self.share = self.share.max(done as f32 / expected.max(done + 50) as f32);
+        }
+    }
+
     /// The trials so far, and the time that is left at this pace.
     pub fn text(&self) -> String {
         let trials = format!("{} trials", grouped(self.done));
