@@ -25,9 +25,9 @@ fn next_step(step: NextStep) -> String {
             names.join(", ")
         ),
         NextStep::TryMesh { baseline, has_retries } => format!(
-            "`{baseline}` has no timeouts{} that a search can change. To see what a mesh would \
-             gain, choose the settings “istio” in Model.",
-            if has_retries { "" } else { " or retries" }
+            "Timeouts{} were out of reach: `{baseline}` has none that the search can change. To \
+             see what a mesh would gain, choose the settings “istio” in Model.",
+            if has_retries { "" } else { " and retries" }
         ),
         NextStep::TryOwnStack => "To evolve HMS's own failure detector and supervisor, choose the \
             settings “full” in Model."
@@ -127,7 +127,10 @@ fn of_search_folder(error: &EvolveError) -> Option<String> {
              anew, and repeats no trial that is the same.",
             folder.display()
         ),
-        EvolveError::Foreign { folder } | EvolveError::OtherKind { folder } => occupied(folder),
+        EvolveError::Foreign { folder } => {
+            format!("{} is not empty and holds no search. Move that folder away.", folder.display())
+        }
+        EvolveError::OtherKind { folder } => occupied(folder),
         EvolveError::Busy { folder } => busy(folder),
         EvolveError::Results(error) => of_results(error)?,
         _ => return None,
