@@ -121,7 +121,6 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "hms-settings",
             "hms-scenario",
             "hms-stack",
-            "hms-evolve",
             "hms-sim",
             "hms-trial",
             "hms-inputs",
