@@ -30,9 +30,10 @@ pub fn look(kind: PhaseKind, colors: &Colors) -> (&'static str, Color32, Color32
     }
 }
 
-/// The color of the lane at a position: that of the shown run for the last.
+/// The colour of the lane at a position, which its run has on all tabs.
 pub fn lane_color(fault: &OneFault, position: usize, colors: &Colors) -> Color32 {
-    if position + 1 == fault.lanes.len() { colors.accent } else { colors.baseline() }
+    let other = fault.lanes.get(1 - position).map(|lane| &*lane.run);
+    super::time_charts::color_beside(colors, &fault.lanes[position].run, other)
 }
 
 /// The seconds that the axis shows, from a little before the fault until all is well.

@@ -89,26 +89,37 @@ impl Series {
     }
 
     fn chart(&self, run: &RunView, other: Option<&RunView>) -> Chart {
-        let curve = |drawn: &RunView, name| ChartCurve {
+        let curve = |drawn: &RunView, beside, name| ChartCurve {
+            role: if is_baseline(drawn, beside) { CurveRole::Baseline } else { CurveRole::Data },
             name,
             points: self.points(drawn, run.window, 2_000),
             dots: false,
             ..ChartCurve::default()
         };
-        let other = other.map(|other| ChartCurve {
-            role: CurveRole::Baseline,
-            ..curve(other, other.name_beside(run))
-        });
+        let behind = other.map(|other| curve(other, Some(run), other.name_beside(run)));
         Chart {
             title: self.heading(run),
             subtitle: run.label.clone(),
             across: "simulated time (s)".to_owned(),
             up: if self.is_count { "requests (1/s)" } else { "latency (s)" }.to_owned(),
-            curves: [curve(run, run.configuration.clone())].into_iter().chain(other).collect(),
+            curves: [curve(run, other, run.configuration.clone())]
+                .into_iter()
+                .chain(behind)
+                .collect(),
             bands: run.story.bands.iter().map(|band| (band.from, band.until)).collect(),
             ..Chart::default()
         }
     }
+}
+
+/// The colour of a run beside another. The earlier of the two is the baseline, whichever is in
+/// front, so that your settings keep their colour when you go back to them.
+pub fn color_beside(colors: &Colors, run: &RunView, other: Option<&RunView>) -> Color32 {
+    if is_baseline(run, other) { colors.baseline() } else { colors.accent }
+}
+
+fn is_baseline(run: &RunView, other: Option<&RunView>) -> bool {
+    other.is_some_and(|other| run.id < other.id)
 }
 
 /// Draws both charts into `area`, which is as wide as the time bar. A click selects an instant.
@@ -165,11 +176,8 @@ pub fn time_charts(
                 colors.weak,
             );
         }
-        let curves = other.map(|other| (other, colors.baseline(), 1.3)).into_iter().chain([(
-            run,
-            colors.accent,
-            1.8,
-        )]);
+        let behind = other.map(|other| (other, color_beside(colors, other, Some(run)), 1.3));
+        let curves = behind.into_iter().chain([(run, color_beside(colors, run, other), 1.8)]);
         for (place, (drawn, color, width)) in curves.enumerate() {
             let points = series.points(drawn, run.window, (track.span() / 2.0) as usize);
             let to_screen = |[at, value]: [f64; 2]| {

@@ -177,20 +177,26 @@ fn a_run_of_a_model_that_is_in_no_file_has_a_command_too() {
 }
 
 #[test]
-fn your_settings_behind_another_run_have_the_role_and_the_colour_of_the_baseline() {
+fn your_settings_have_the_role_and_the_colour_of_the_baseline_behind_another_run_and_before_it() {
     let mut bench = ran(Tab::Services);
-    click(&mut bench, "Same faults without healing");
+    let color = crate::theme::Colors::for_theme(true).baseline();
 
-    let view = &bench.state().view;
-    let (_, chart) =
-        crate::widgets::time_charts::for_saving(view.run().unwrap(), view).next().unwrap();
-    let behind = chart().curves.remove(1);
-    assert_eq!(
-        (behind.name.as_str(), behind.role),
-        ("default", hms_results::plots::CurveRole::Baseline)
-    );
+    for button in ["Same faults without healing", "Back to your settings"] {
+        click(&mut bench, button);
 
-    let color = egui::epaint::ColorMode::Solid(crate::theme::Colors::for_theme(true).baseline());
-    let is_its_line = |drawn: &egui::epaint::ClippedShape| matches!(&drawn.shape, egui::Shape::Path(line) if line.stroke.color == color && line.points.len() > 5);
-    assert!(bench.output().shapes.iter().any(is_its_line));
+        let view = &bench.state().view;
+        let (_, chart) =
+            crate::widgets::time_charts::for_saving(view.run().unwrap(), view).next().unwrap();
+        let curves = chart().curves;
+        let baselines =
+            curves.iter().filter(|curve| curve.role == hms_results::plots::CurveRole::Baseline);
+        assert_eq!(baselines.map(|curve| curve.name.as_str()).collect::<Vec<_>>(), ["default"]);
+
+        let has_color = |name: &str| {
+            bench.output().shapes.iter().any(|drawn| {
+                matches!(&drawn.shape, egui::Shape::Text(text) if text.galley.text() == name && text.galley.job.sections[0].format.color == color)
+            })
+        };
+        assert!(has_color("default") && !has_color("off"), "{button}");
+    }
 }

@@ -16,18 +16,22 @@ use crate::widgets::card::{note, small, title};
 use crate::widgets::legend;
 use crate::widgets::save::save_menu;
 use crate::widgets::scatter::{Axis, Scatter};
+use crate::widgets::time_charts::color_beside;
 
 /// The curve of a run, and behind it that of its control, or else of the run with which it is
 /// compared.
 pub(super) fn curve_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
     let colors = Colors::of(ui);
     let mut curves = Vec::new();
+    let mut color = colors.accent;
     if !run.learning.control.is_empty() {
         curves.push(("without the optimizer".to_owned(), colors.baseline(), &run.learning.control));
     } else if let Some(other) = view.overlaid() {
-        curves.push((other.name_beside(run), colors.baseline(), &other.learning.rates));
+        let behind = color_beside(colors, other, Some(run));
+        curves.push((other.name_beside(run), behind, &other.learning.rates));
+        color = color_beside(colors, run, Some(other));
     }
-    curves.push((run.configuration.clone(), colors.accent, &run.learning.rates));
+    curves.push((run.configuration.clone(), color, &run.learning.rates));
 
     ui.horizontal(|ui| {
         ui.heading("Learning curve");

@@ -34,7 +34,7 @@ use crate::widgets::card::{
 use crate::widgets::graph::{Camera, Picture};
 use crate::widgets::seed::seed_ui;
 use crate::widgets::time_bar::{self, time_bar};
-use crate::widgets::time_charts::time_charts;
+use crate::widgets::time_charts::{color_beside, time_charts};
 use crate::widgets::topology::{self, topology_ui};
 
 /// State of the page.
@@ -367,11 +367,8 @@ fn legend_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command
         view.runs.iter().rev().filter(|other| other.is_comparable_with(run)).peekable();
     if others.peek().is_some() {
         let name = overlaid.map_or_else(|| "nothing".to_owned(), |other| other.name_beside(run));
-        let name = RichText::new(name).font(bold(Size::Small)).color(if overlaid.is_some() {
-            colors.baseline()
-        } else {
-            colors.weak
-        });
+        let color = overlaid.map_or(colors.weak, |other| color_beside(colors, other, Some(run)));
+        let name = RichText::new(name).font(bold(Size::Small)).color(color);
         let combo = ComboBox::new("overlay", "").selected_text(name).show_ui(ui, |ui| {
             if ui.selectable_label(overlaid.is_none(), "nothing").clicked() {
                 commands.push(Command::Overlay(None));
@@ -386,7 +383,8 @@ fn legend_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command
         combo.response.labelled_by(ui.label(small("compared with")).id);
     }
     let name = overlaid.map_or_else(|| run.configuration.clone(), |other| run.name_beside(other));
-    ui.label(RichText::new(name).font(bold(Size::Small)).color(colors.accent));
+    let color = color_beside(colors, run, overlaid.map(AsRef::as_ref));
+    ui.label(RichText::new(name).font(bold(Size::Small)).color(color));
 }
 
 fn without_run_ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
