@@ -11,13 +11,12 @@ use hms_results::{MANIFEST, Table, export, plots};
 use super::App;
 use crate::command::{Command, Draft};
 use crate::view::Study;
-use crate::view::draft::{DraftText, quoted};
+use crate::view::draft::DraftText;
 use crate::view::experiment::CampaignFiles;
 use crate::view::page::Page;
 use crate::view::run::RunView;
 use crate::worker::{
-    Report, keep, list_results, look_near, open, replace, save_as, write_file, write_sheet,
-    write_table,
+    Report, keep, look_near, open, replace, save_as, write_file, write_sheet, write_table,
 };
 
 /// Data that will be written once a place has been chosen.
@@ -108,22 +107,14 @@ impl App {
             drafts.stack_name = None;
             self.stack_replaced();
         }
-        if self.view.page != Page::Inspect {
-            self.go(Page::Model);
-        }
+        self.go(Page::Model);
     }
 
-    /// Reads the presets near a file, and finds scenarios.
+    /// Finds stack files, scenarios and campaigns near a file.
     pub(super) fn look_near(&mut self, near: &Path) {
         let near = near.to_owned();
         let built_in = self.options.built_in.clone();
         self.listing = self.workers.start(move |desk| look_near(desk, &near, built_in.as_deref()));
-    }
-
-    /// Finds the folders that the app or the command has written.
-    pub(super) fn list_results(&mut self) {
-        let parent = self.results_folder();
-        self.workers.start(move |desk| list_results(desk, &parent));
     }
 
     /// A scenario may name its stack. The command line uses that stack, so the window does as well.
@@ -276,7 +267,7 @@ impl App {
     }
 
     /// The shown run with a name for its folder, unless it cannot be kept. The user is told why.
-    fn run_to_keep(&mut self) -> Option<(Arc<RunView>, String)> {
+    pub(super) fn run_to_keep(&mut self) -> Option<(Arc<RunView>, String)> {
         let refusal = match self.view.run() {
             None => "There is no run to keep.",
             Some(run) if run.forked.is_some() => {
@@ -297,24 +288,6 @@ impl App {
         if let Some((run, name)) = self.run_to_keep() {
             self.ask_where_to_write(&name, Writing::Run(run));
         }
-    }
-
-    /// Writes the shown run among the results, and returns the command that replays it.
-    pub(super) fn keep_for_command(&mut self) -> Option<String> {
-        let (run, name) = self.run_to_keep()?;
-
-        // With a part of its id in the name, it can replace only itself.
-        let folder =
-            self.results_folder().join(format!("{name}-{:.8}", run.chronicle.inputs.run_id()));
-        let folder = std::path::absolute(&folder).unwrap_or(folder);
-        let line = format!("hms replay {}", quoted(&folder));
-
-        self.workers.start(move |desk| {
-            if let Some(folder) = keep(desk, &run, &folder) {
-                desk.show_info(format!("Copied. The command replays {}.", folder.display()));
-            }
-        });
-        Some(line)
     }
 
     /// Saves a table of the shown run, as `hms export` does. Incidents also get their seed.
@@ -426,7 +399,7 @@ impl App {
             Writing::Window => self.screenshot = Some(path),
             Writing::Run(run) => {
                 self.workers.start(move |desk| {
-                    if let Some(folder) = keep(desk, &run, &path) {
+                    if let Some(folder) = keep(desk, &run.chronicle.inputs, &path) {
                         desk.report(Report::Kept(run.id, folder));
                     }
                 });

@@ -1,6 +1,5 @@
 //! Goes from step to step, and starts the work that each needs.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use hms_inputs::input_files::check_overrides;
@@ -28,17 +27,20 @@ impl App {
     pub(super) fn go(&mut self, page: Page) {
         self.return_to_run();
         let view = &mut self.view;
-        // A held-out fault is still there after a look at what can be exported of it.
-        let returns_to_fault = std::mem::take(&mut self.has_left_fault);
-        self.has_left_fault = (view.page, page) == (Page::Simulate, Page::Export)
+        // A held-out fault is still there after a visit to pages that cannot change the model.
+        let returns_to_fault = self.has_left_fault;
+        let shows_fault = view.page == Page::Simulate
             && view.shown.is_some_and(|run| self.derived.contains(&run.0));
+        self.has_left_fault = (shows_fault || self.has_left_fault)
+            && matches!(page, Page::Export | Page::Experiments);
+
         view.page = page;
         view.has_model |= page != Page::Start;
         view.messages.retain(|message| message.is_error);
         match page {
             Page::Start => self.list_results(),
             Page::Experiments => view.experiments.read_scripts(),
-            Page::Model | Page::Optimize | Page::Inspect => {}
+            Page::Model | Page::Optimize => {}
             Page::Simulate if returns_to_fault => {}
             Page::Simulate => self.simulate = Some(Purpose::Draft),
             Page::Export => {
@@ -102,11 +104,6 @@ impl App {
                 "`{algorithm}` does not take this number of objectives, so the search uses `guided`."
             ));
         }
-    }
-
-    /// The parent of the folders and files that the app writes by itself.
-    pub(super) fn results_folder(&self) -> PathBuf {
-        self.options.results.clone().unwrap_or_else(|| hms_lab::default_folders::RESULTS.into())
     }
 
     /// Shows a campaign, with what its folder holds already.
@@ -191,12 +188,10 @@ impl App {
             return self.view.show_error(RUNNING);
         } else {
             let is_known = self.view.search.as_ref().is_some_and(|shown| shown.folder == *folder);
-            if self.view.page != Page::Inspect || !(is_known || self.options.panel.is_some()) {
-                self.go(Page::Optimize);
-            }
+            self.go(Page::Optimize);
             self.view.study.take_if(|study| study.folder != *folder);
             self.view.other_search = None;
-            self.view.shows_evolution &= is_known || self.options.panel.is_some();
+            self.view.shows_evolution &= is_known;
             if let Some(launch) = &optimization.launch {
                 if !self.view.drafts.is_edited() {
                     self.adopt_inputs(&launch.inputs, Some(launch.baseline.clone()));

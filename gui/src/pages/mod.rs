@@ -1,4 +1,4 @@
-//! The start page, the four steps and Experiments. Like a panel, each is a struct with its own
+//! The start page, the four steps and Experiments. Each is a struct with its own
 //! state, and a method that draws it from the view into the whole window.
 
 pub mod bar;
@@ -18,7 +18,6 @@ use crate::theme::{Colors, GAP, MARGIN, Size, bold};
 use crate::view::View;
 use crate::view::campaign::Outline;
 use crate::view::page::Page;
-use crate::view::wording::in_app;
 use crate::widgets::card::{self, region};
 
 /// All pages, with their state.
@@ -32,7 +31,7 @@ pub struct Pages {
 }
 
 impl Pages {
-    /// Draws the page of the view, unless that is the one of the panels.
+    /// Draws the page of the view.
     pub fn ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         let area = ui.max_rect().shrink2(vec2(MARGIN, GAP));
         let mut ui = region(ui, ui.max_rect(), view.page.title());
@@ -44,7 +43,6 @@ impl Pages {
             Page::Optimize => self.optimize.ui(&mut ui, area, view, commands),
             Page::Export => export::ui(&mut ui, area, view, commands),
             Page::Experiments => self.experiments.ui(&mut ui, area, view, commands),
-            Page::Inspect => {}
         }
     }
 }
@@ -53,7 +51,7 @@ impl Pages {
 fn headline(ui: &mut Ui, area: Rect, sentence: &str) -> Rect {
     let mut top = region(ui, area.shrink2(vec2(0.0, 2.0)), "sentence");
     let height = top
-        .add(Label::new(RichText::new(in_app(sentence)).font(bold(Size::Sentence))).wrap())
+        .add(Label::new(RichText::new(sentence).font(bold(Size::Sentence))).wrap())
         .rect
         .height();
     card::split_top(area, height + 4.0).1
@@ -64,7 +62,7 @@ fn warn(ui: &mut Ui, area: Rect, warnings: &[&str]) -> Rect {
     if warnings.is_empty() {
         return area;
     }
-    let text = RichText::new(in_app(&warnings.join(" "))).color(Colors::of(ui).warn);
+    let text = RichText::new(warnings.join(" ")).color(Colors::of(ui).warn);
     let height = region(ui, area, warnings[0]).label(text).rect.height();
     card::split_top(area, height).1
 }

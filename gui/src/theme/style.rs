@@ -131,13 +131,19 @@ impl Colors {
         Colors::for_theme(ui.visuals().dark_mode)
     }
 
-    const fn for_theme(is_dark: bool) -> &'static Colors {
+    /// Those of the dark or the light theme.
+    pub const fn for_theme(is_dark: bool) -> &'static Colors {
         if is_dark { &Colors::DARK } else { &Colors::LIGHT }
     }
 
     /// A color as the background of text in that color.
     pub fn tint(&self, color: Color32) -> Color32 {
         self.card.lerp_to_gamma(color, 0.1)
+    }
+
+    /// The colour of your settings, and of whatever else a result is compared with.
+    pub fn baseline(&self) -> Color32 {
+        self.bad
     }
 }
 

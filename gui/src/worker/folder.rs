@@ -90,12 +90,12 @@ pub fn open(desk: &Desk, id: RunId, path: &Path) {
 
 /// Writes a run that is in memory as a results folder. It is run once more, since tables hold more
 /// than a window keeps. Returns the folder, or reports why there is none.
-pub fn keep(desk: &Desk, run: &RunView, folder: &Path) -> Option<PathBuf> {
+pub fn keep(desk: &Desk, inputs: &hms_inputs::Inputs, folder: &Path) -> Option<PathBuf> {
     let options =
         hms_lab::run::Options { out: Some(folder.to_owned()), force: true, ..Default::default() };
-    let ran = hms_lab::run::run(&run.chronicle.inputs, &options, &|_| {}, &|| desk.control.stops());
+    let ran = hms_lab::run::run(inputs, &options, &|_| {}, &|| desk.control.stops());
     let written = ran.and_then(|outcome| Ok(outcome.folder?));
-    written.map_err(|error| desk.show_error(error.to_string())).ok()
+    written.map_err(|error| desk.show_failure(&error)).ok()
 }
 
 /// Writes a table of a results folder in some format.
@@ -135,11 +135,11 @@ pub fn look_near(desk: &Desk, near: &Path, built_in: Option<&Path>) {
     let nearest = fs::canonicalize(near)
         .ok()
         .and_then(|near| near.ancestors().find(|path| path.is_dir()).map(Path::to_owned));
-    let mut found = presets::ours().to_vec();
+    let mut found = Vec::new();
     let mut folders = Vec::new();
     if let Some(stacks) = stacks {
         match presets::load_folder(&stacks) {
-            Ok(more) => found.extend(more),
+            Ok(more) => found.extend(more.into_iter().filter_map(|preset| preset.path)),
             Err(error) => desk.show_error(format!("The presets cannot be read: {error}")),
         }
         folders.extend(
@@ -167,7 +167,7 @@ pub fn look_near(desk: &Desk, near: &Path, built_in: Option<&Path>) {
             _ => {}
         }
     }
-    desk.report(Report::Near { job: desk.job, presets: found, scenarios, campaigns });
+    desk.report(Report::Near { job: desk.job, stacks: found, scenarios, campaigns });
 }
 
 /// Files in a folder that may be scenarios, by name. A folder that cannot be read has none.

@@ -10,10 +10,9 @@ use hms_lab::evolve::{Options, Start, scenario};
 use hms_search::{Gene, Launch, Phase, Pick, Request, SearchError, SearchPlan};
 
 use super::{Desk, Report};
-use crate::view::Study;
 use crate::view::optimization::{Optimization, Plan, Progress};
 use crate::view::search::Search;
-use crate::view::wording::in_app;
+use crate::view::{Study, advice};
 
 /// The window gets the count of trials, and a paused thread looks up, this often.
 const TICK: Duration = Duration::from_millis(200);
@@ -22,6 +21,7 @@ const TIME_LEFT_MIN: Duration = Duration::from_secs(90);
 /// Fewer trials say little about the pace.
 const PACE_TRIALS_MIN: u32 = 40;
 
+const MEASURING: &str = "Measuring the baseline…";
 const CHOOSING: &str = "Choosing the winner on new seeds, and removing needless changes…";
 const CONFIRMING: &str = "Confirming the gain on seeds that the search never used…";
 
@@ -70,19 +70,13 @@ pub fn plan(
     }
 }
 
-/// Reports an error with a remedy that the app has, in place of one for the command line.
+/// Reports why the search cannot run.
 fn refuse(desk: &Desk, error: &SearchError) {
-    let mut text = error.to_string();
+    let mut text = advice::failure(error);
     if let Some(first) = text.get_mut(..1) {
         first.make_ascii_uppercase();
     }
-    let cause = text.lines().next().unwrap_or_default();
-    if let SearchError::NothingToTune { .. } = error {
-        text = format!("{cause}. In Model, give a service clients, and choose your settings.");
-    } else if let SearchError::NothingFails { .. } = error {
-        text = format!("{cause}. In Model, click a service and inject a fault, or raise the load.");
-    }
-    desk.report(Report::Refused(desk.job, in_app(&text)));
+    desk.report(Report::Refused(desk.job, text));
 }
 
 /// Reports what the folder of a search holds, if a generation is complete.
@@ -90,7 +84,7 @@ pub(super) fn read(desk: &Desk, folder: &Path, inputs: Option<&Inputs>) {
     if Search::is_in(folder) {
         match Optimization::read(folder, inputs) {
             Ok(read) => desk.report(Report::Optimized(desk.job, Arc::new(read))),
-            Err(error) => desk.show_error(error.to_string()),
+            Err(error) => desk.show_failure(&*error),
         }
     }
 }
@@ -105,7 +99,7 @@ pub fn read_other(desk: &Desk, folder: &Path) {
     }
     match Optimization::read(folder, None) {
         Ok(other) => desk.report(Report::OtherSearch(Arc::new(other))),
-        Err(error) => desk.show_error(error.to_string()),
+        Err(error) => desk.show_failure(&*error),
     }
 }
 
@@ -114,7 +108,7 @@ pub fn optimize(desk: &Desk, task: Task) {
     let progress = Progress { job: desk.job, ..Progress::default() };
     let state = Mutex::new(State { progress, trials_run: 0, shown: Instant::now() });
     let watch = Watch { desk, began: Instant::now(), state };
-    watch.begin("Measuring the baseline…", None);
+    watch.begin(MEASURING, None);
     let ended = match task {
         Task::Campaign(study, start) => {
             let problem = hms_search::load(&study.campaign)
@@ -154,7 +148,7 @@ pub fn optimize(desk: &Desk, task: Task) {
     };
     match ended {
         Err(scenario::Error::Search(why @ SearchError::NothingFails { .. })) => refuse(desk, &why),
-        Err(error) if !desk.control.stops() => desk.show_error(error.to_string()),
+        Err(error) if !desk.control.stops() => desk.show_failure(&error),
         Ok(()) | Err(_) => {}
     }
 }
@@ -185,13 +179,14 @@ impl Watch<'_> {
     fn begin(&self, doing: &str, trials: Option<(u64, u64)>) {
         let progress = &mut self.state.lock().unwrap_or_else(PoisonError::into_inner).progress;
         doing.clone_into(&mut progress.doing);
-        (progress.done, progress.expected) = trials.unwrap_or((progress.done, 0));
+        let (done, expected) = trials.unwrap_or((progress.done, 0));
+        progress.count(done, expected);
         self.desk.report(Report::Optimizing(progress.clone()));
     }
 
     fn count_trial(&self) {
         let state = &mut *self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        state.progress.done += 1;
+        state.progress.count(state.progress.done + 1, state.progress.expected);
         state.trials_run += 1;
         if state.trials_run >= PACE_TRIALS_MIN {
             state.progress.pace = Some((self.began.elapsed() / state.trials_run).as_secs_f64());
@@ -208,6 +203,8 @@ impl Watch<'_> {
         folder: &Path,
         start: Start,
     ) -> Result<(), scenario::Error> {
+        self.begin(MEASURING, Some((0, problem.expected_trials())));
+
         let options = Options { out: Some(folder.to_owned()), start, ..Options::default() };
         let read = || read(self.desk, folder, Some(problem.inputs()));
         let show = |event| self.show(event, read);
@@ -218,7 +215,10 @@ impl Watch<'_> {
         match event {
             scenario::Event::Phase(progress) => {
                 let doing = match progress.phase {
-                    Phase::Planned(ref estimate) => estimate.text.as_str(),
+                    Phase::Planned(ref estimate) => &format!(
+                        "This search takes about {}.",
+                        hms_search::rough_time(estimate.time)
+                    ),
                     Phase::Searching { generation, text, .. } => {
                         &format!("Generation {generation}: {text}")
                     }

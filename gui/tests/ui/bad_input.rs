@@ -91,7 +91,7 @@ fn a_draft_that_cannot_be_written_whole_leaves_its_file_as_it_was() {
 
 #[test]
 fn a_fork_into_the_past_is_refused_and_the_run_stays() {
-    let mut bench = crate::ui::bench::ran(crate::panels::Panel::Travel);
+    let mut bench = crate::ui::bench::ran(crate::view::page::Tab::Hosts);
     bench.state_mut().want(Command::Seek(hms_machine::Instant::from_nanos(8_000_000_000)));
     let early = format!(
         "{SCENARIO}\n[[fault]]\nkind = \"pause\"\nat = \"2s\"\nfor = \"1s\"\ntarget = {{ node = 1 \
@@ -229,4 +229,31 @@ fn a_file_of_another_kind_leaves_the_model_alone() {
     settle(&mut bench);
     bench.get_by_label("Press Run to start this campaign.");
     assert_eq!(model(&bench), before);
+}
+
+#[test]
+fn a_folder_that_cannot_be_written_leads_to_the_choice_of_another() {
+    use crate::ui::bench::{click, settle, window};
+
+    // Not even root can write below a file.
+    let (_guard, path) = folder();
+    std::fs::write(path.join("file"), "").unwrap();
+    let options =
+        crate::app::Options { results: Some(path.join("file/results")), ..Default::default() };
+    let mut bench = window(crate::app::App::new(options));
+    settle(&mut bench);
+    for label in ["Draw a system", "3 Optimize", "Start optimization"] {
+        click(&mut bench, label);
+    }
+    bench.get_by_label_contains("Nothing can be written to");
+    bench.get_by_label("Choose another folder…");
+    assert!(bench.query_by_label_contains("--out").is_none());
+
+    bench.state_mut().want(Command::UseResultsFolder(path.join("other")));
+    settle(&mut bench);
+    assert!(bench.query_by_label("Choose another folder…").is_none());
+    for label in ["2 Simulate", "Policy", "Failure detector"] {
+        click(&mut bench, label);
+    }
+    assert!(path.join("other/policies/detector.rhai").is_file());
 }

@@ -175,7 +175,7 @@ fn announce_comparison(
         pace::rough_time(time_left),
         counted(workers, "core")
     );
-    let phase = Phase::Planned(Estimate { text, is_long: true });
+    let phase = Phase::Planned(Estimate { text, time: time_left, is_long: true });
     (options.show)(SearchProgress { phase, done: 0, expected, time_left, nothing_fails: false });
     Ok(())
 }

@@ -5,6 +5,8 @@ mod figures;
 mod losses;
 mod name;
 mod pushes;
+mod quorum;
+pub mod reasons;
 mod story;
 mod timeline;
 mod windows;
@@ -29,7 +31,7 @@ pub use pushes::Push;
 pub use story::{Band, FAULTS_SHOWN, Story};
 pub use windows::{Window, windows};
 
-/// A run in the form in which panels read it.
+/// A run in the form in which pages read it.
 pub struct RunView {
     /// Its name within this window.
     pub id: RunId,
@@ -43,8 +45,12 @@ pub struct RunView {
     pub story: Story,
     /// Error rate, latency, time to detect and time to restore service.
     pub figures: [Figure; 4],
+    /// The SLOs of its scenario.
+    pub slos: Vec<Figure>,
     /// What its files say that cannot have its effect.
     pub warnings: Vec<String>,
+    /// When and why it had no quorum, as a warning.
+    pub lost_quorum: Option<String>,
     /// Its pushes of configuration.
     pub pushes: Vec<Push>,
     /// Its error rate over time.
@@ -156,8 +162,6 @@ pub struct Moment {
     pub flights: Vec<Flight>,
     /// How this instant was selected.
     pub led: Led,
-    /// Wall time that restoring took.
-    pub took: Duration,
 }
 
 /// How an instant was selected.
@@ -235,6 +239,8 @@ impl RunView {
             story: Story::of(&chronicle, &pushes),
             warnings,
             pushes,
+            slos: figures::slos(&chronicle),
+            lost_quorum: quorum::warning(&chronicle),
             learning: chronicle.picture.learning_curve(),
             figures: figures::figures(&chronicle),
             graph: Graph::of(chronicle.inputs.scenario()),
