@@ -82,21 +82,22 @@ fn the_last_point_of_the_chart_the_tables_and_the_headline_agree() {
     let headline = format!("{} with your settings, {} optimized", percent(before), percent(after));
     assert!(text("report.md").contains(&headline), "{headline}");
     let result = convergence.curves.last().unwrap();
-    assert_close(last(result), after);
-    assert_eq!(result.interval, [[100.0 * low, 100.0 * high]]);
-    assert_close(last(curve(convergence, CurveRole::Baseline, true)), before);
-    assert!(text("convergence.svg").contains(&format!("optimized: {}", percent(after))));
+    assert_close(last(result), after / before);
+    assert_close(result.interval[0][0], 100.0 * low / before);
+    assert_close(result.interval[0][1], 100.0 * high / before);
+    let name = format!("optimized: {} → {}", percent(before), percent(after));
+    assert!(text("convergence.svg").contains(&name));
 
     // Every line, and every point of a curve, has the search seeds.
     let [winner, ..] = stated(&verdict, "optimized", "search");
     let [baseline, ..] = stated(&verdict, "baseline", "search");
     let best = curve(convergence, CurveRole::Data, false);
-    assert_close(best.points[0][1] / 100.0, baseline);
-    assert_close(last(best), winner);
+    assert_close(best.points[0][1], 100.0);
+    assert_close(last(best), winner / baseline);
     assert_eq!(best.interval.len(), best.points.len());
-    assert_close(last(curve(convergence, CurveRole::Baseline, false)), baseline);
+    assert_close(last(curve(convergence, CurveRole::Baseline, false)), 1.0);
     let rule = curve(convergence, CurveRole::Reference, false);
-    assert_close(last(rule), stated(&verdict, "rule of thumb", "search")[0]);
+    assert_close(last(rule), stated(&verdict, "rule of thumb", "search")[0] / baseline);
     let changes = answer["changes"].as_array().unwrap();
     assert_eq!(charts.curves.len(), changes.len());
     for (change, (title, of_objectives)) in changes.iter().zip(&charts.curves) {
@@ -112,6 +113,7 @@ fn the_last_point_of_the_chart_the_tables_and_the_headline_agree() {
 
     // Two faults on each of 40 seeds, before and after.
     assert_eq!(table("faults").rows, 160);
+    assert!(text("restoration-2.svg").contains("Time to restore service (hang)"));
     assert!(charts.front.is_none() && !bench.path("out/front.svg").exists());
     let plotted = bench.hms(&["plot", "out"]).stderr;
     assert!(plotted.contains("curve-1") && !plotted.contains("front"), "{plotted}");
@@ -136,4 +138,25 @@ fn the_front_of_two_objectives_has_the_points_of_the_answer() {
             .for_each(|(drawn, stated)| assert_close(drawn, stated));
     }
     assert_eq!(curve(&front, CurveRole::Data, true).points.len(), points.len() - 1);
+}
+
+#[test]
+fn flags_set_the_operators_of_a_search_and_are_refused_like_those_of_a_campaign() {
+    let bench = Bench::new();
+    search(
+        &bench,
+        &["--algorithm", "nsga2", "--search", "population=6", "--search", "crossover=blend"],
+    );
+    let method = hms_search::About::read(&bench.path("out")).unwrap().method;
+    assert_eq!(method.label(), "nsga2, population 6, crossover blend");
+    assert!(bench.hms(&["export", "out", "--table", "history"]).ok().contains(",blend,"));
+
+    for (setting, message) in [
+        ("crossover=blend", "`guided` has no crossover `blend`"),
+        ("population=2", "4 to 10,000"),
+        ("population=many", "population=many"),
+        ("islands=2", "expected KEY=VALUE"),
+    ] {
+        bench.hms(&["evolve", "mine.toml", "--search", setting]).fails(2, &[message]);
+    }
 }

@@ -70,4 +70,5 @@ def test_the_chart_of_a_search_ends_at_the_figure_of_its_verdict() -> None:
     held_out = verdict.filter(pl.col("sample") == "held_out", pl.col("condition") == "scenario")
     figure = held_out.filter(pl.col("figure") == held_out["figure"][0]).row(-1, named=True)
     drawn = plots.chart(results.charts()["convergence"]).lines[-1].get_ydata()
-    assert list(drawn) == pytest.approx([figure["value"] * (100 if figure["unit"] == "ratio" else 1)])
+    yours = held_out.filter(pl.col("figure") == figure["figure"], pl.col("stack") == "baseline")
+    assert list(drawn) == pytest.approx([100 * figure["value"] / yours["value"][0]])

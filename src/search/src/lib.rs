@@ -60,7 +60,7 @@ mod fixture;
 #[cfg(test)]
 mod tests;
 
-pub use campaign::settings::{Baselines, Settings};
+pub use campaign::settings::{Baselines, OFFSPRING, Settings};
 pub use campaign::variant::Variant;
 pub use campaign::{CampaignError, CampaignPhase, SearchCampaign, load, reference, schema};
 pub use genes::space::Gene;
@@ -82,7 +82,7 @@ pub use plan::change::{Applied, Change};
 pub use plan::conditions::Condition;
 pub use plan::error::SearchError;
 pub use plan::pace::{Estimate, rough_time};
-pub use plan::request::{Request, algorithms};
+pub use plan::request::{Request, about_algorithm, algorithms};
 pub use rating::fate::{BrokenLimit, Failures};
 pub use rating::recovery::{FaultOrigin, Faults, Recovery};
 pub use result::about::{About, DATE_FILE};
@@ -90,7 +90,7 @@ pub use result::files::{CANDIDATE, RESULT_FILE, WORST_FAULTS};
 pub use result::launch::Launch;
 pub use result::recommendation::{Recommendation, Verdict};
 pub use result::sections::{confirmed, share};
-pub use result::{charts, folder, summary};
+pub use result::{charts, folder, listing, summary};
 pub use run::{SearchOptions, compare_variants, tune};
 pub use stages::analysis::contenders::{BASE, Contender, Role};
 pub use stages::analysis::pilot::{Advice, CLAIM, Pilot, pilot};

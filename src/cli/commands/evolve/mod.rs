@@ -100,10 +100,14 @@ pub(crate) struct Arguments {
     /// The algorithm: guided (the default), nsga2, nsga3, spea2, cma-es, random and others.
     #[arg(long, hide_short_help = true, value_name = "NAME")]
     algorithm: Option<String>,
+    /// Sets its population or an operator, as a campaign's [search] does: population=24, selection=rank,
+    /// crossover=blend, mutation=gaussian, crossover_rate=0.9 or mutation_rate=0.1.
+    #[arg(long, hide_short_help = true, value_name = "KEY=VALUE")]
+    search: Vec<String>,
     /// With the folder of a finished search in place of SCENARIO: confirms this point of its
     /// Pareto front, or its second answer, and makes it the result that is run and exported.
     #[arg(long, hide_short_help = true, value_name = "N", conflicts_with_all = [
-        "from", "seed", "overrides", "objective", "genes", "algorithm", "trials", "no_stress",
+        "from", "seed", "overrides", "objective", "genes", "algorithm", "search", "trials", "no_stress",
         "allow_duplicate_writes", "warm_start", "out", "resume", "fresh", "minutes", "analyze",
         "baselines", "dry_run", "pilot", "full_size",
     ])]
@@ -182,7 +186,7 @@ enum Engine {
 
 impl Arguments {
     /// The flags that state what a campaign's file states, and whether each is given.
-    fn flags_of_scenarios(&self) -> [(&'static str, bool); 7] {
+    fn flags_of_scenarios(&self) -> [(&'static str, bool); 8] {
         [
             ("--from", self.from.is_some()),
             ("--seed", self.seed.is_some()),
@@ -191,6 +195,7 @@ impl Arguments {
             ("--objective", !self.objective.is_empty()),
             ("--genes", !self.genes.is_empty()),
             ("--algorithm", self.algorithm.is_some()),
+            ("--search", !self.search.is_empty()),
         ]
     }
 

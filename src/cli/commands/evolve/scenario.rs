@@ -74,6 +74,8 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
         objectives: arguments.objective.clone(),
         genes: arguments.genes.clone(),
         algorithm: arguments.algorithm.clone(),
+        operators: hms_search::Variant::parse(&arguments.search)
+            .map_err(|cause| Failure::Invalid(format!("--search {cause}")))?,
         trials: arguments.trials,
         full_size: arguments.full_size,
         no_stress: arguments.no_stress,

@@ -166,6 +166,17 @@ impl SweepChart {
         let means = Means::read(objective.column(), layout, table);
         means.map_or_else(Vec::new, |means| charts_of(&means, layout))
     }
+
+    /// Those of one objective against another.
+    pub fn against(
+        [across, up]: [&Objective; 2],
+        layout: &Layout,
+        table: &Columns,
+    ) -> Vec<SweepChart> {
+        let [across, up] =
+            [across, up].map(|objective| Means::read(objective.column(), layout, table));
+        across.zip(up).map_or_else(Vec::new, |(across, up)| trade_offs(&across, &up, layout))
+    }
 }
 
 /// The charts of a figure if no axis is chosen.

@@ -28,11 +28,16 @@ pub(super) struct Tick {
 impl Scale {
     /// Where `value` lies: 0 at the low end, 1 at the high end, and no further.
     pub(super) fn share(self, value: f64) -> f64 {
-        let share = match self {
+        self.way(value).clamp(0.0, 1.0)
+    }
+
+    /// The same, but below 0 or above 1 beyond the ends. A logarithmic scale has 0 at its lower end.
+    pub(super) fn way(self, value: f64) -> f64 {
+        match self {
             Scale::Linear { low, high } => (value - low) / (high - low),
-            Scale::Log { low, high } => (value.max(low) / low).log10() / (high / low).log10(),
-        };
-        share.clamp(0.0, 1.0)
+            Scale::Log { .. } if value <= 0.0 => 0.0,
+            Scale::Log { low, high } => (value / low).log10() / (high / low).log10(),
+        }
     }
 
     /// About `count` round ticks on a linear scale.

@@ -189,6 +189,29 @@ impl Canvas {
         self.shapes.push(Shape::Text { at, text, writing });
     }
 
+    /// The same picture, so many times as wide and high.
+    pub(super) fn scaled(mut self, factor: f64) -> Canvas {
+        let scale = |point: &mut Point| *point = (factor * point.0, factor * point.1);
+        for shape in &mut self.shapes {
+            match shape {
+                Shape::Rectangle { from, to, .. } => [from, to].into_iter().for_each(scale),
+                Shape::Area { points, .. } => points.iter_mut().for_each(scale),
+                Shape::Line { points, width, .. } => {
+                    points.iter_mut().for_each(scale);
+                    *width *= factor;
+                }
+                Shape::Dot { center: at, radius: size, .. }
+                | Shape::Text { at, writing: Writing { size, .. }, .. } => {
+                    scale(at);
+                    *size *= factor;
+                }
+            }
+        }
+        let [width, height] =
+            [self.width, self.height].map(|side| (factor * f64::from(side)).round() as u32);
+        Canvas { width, height, ..self }
+    }
+
     /// The picture as SVG.
     pub(super) fn svg(&self) -> Vec<u8> {
         register_fonts();

@@ -27,6 +27,8 @@ pub struct Chart {
     pub remarks: Vec<([f64; 2], String)>,
     /// Colored cells in place of curves, with a column for each of the `ticks`.
     pub map: Option<HeatMap>,
+    /// The ends of both axes, if only a part is shown.
+    pub window: Option<[[f64; 2]; 2]>,
 }
 
 /// A value for each pair of two settings.
@@ -45,7 +47,7 @@ pub struct HeatMap {
 /// A curve of a chart.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ChartCurve {
-    /// Its name in the legend.
+    /// Its name in the legend. Without one, it has no entry there.
     pub name: String,
     /// Its points, from left to right; a NaN interrupts it.
     pub points: Vec<[f64; 2]>,
@@ -60,6 +62,8 @@ pub struct ChartCurve {
     pub interval_across: Vec<[f64; 2]>,
     /// What it stands for.
     pub role: CurveRole,
+    /// The place of its color in [`CURVE_COLORS`], if it stands for the same as a curve elsewhere.
+    pub color: Option<usize>,
 }
 
 /// What a curve stands for, which decides its color and whether its line is dashed.
@@ -104,6 +108,11 @@ pub const CURVE_COLORS: [[u8; 3]; 7] = [
     [128, 128, 128],
 ];
 
+/// What charts call the baseline.
+pub const YOURS: &str = "your settings";
+/// The place of its color.
+pub const BASELINE_COLOR: usize = 1;
+
 pub(super) fn color(place: usize) -> Color {
     let [red, green, blue] = CURVE_COLORS[place % CURVE_COLORS.len()];
     Color(red, green, blue, 1.0)
@@ -115,24 +124,37 @@ impl Chart {
     pub fn color_places(&self) -> Vec<usize> {
         let (mut cool, mut warm) =
             ([2, 0, 5].into_iter().cycle(), [1, 4, 3, 6].into_iter().cycle());
+        // A sweep may have the user's settings as one of its variants.
+        let yours = self
+            .curves
+            .iter()
+            .position(|curve| curve.name == YOURS && curve.role == CurveRole::Data);
         let place = |(place, curve): (usize, &ChartCurve)| {
+            let place = match yours {
+                Some(yours) if place == yours => BASELINE_COLOR,
+                Some(yours) if place == BASELINE_COLOR => yours,
+                _ => place,
+            };
             let own = match curve.name.split_once("outcome=\"") {
                 Some((_, outcome)) if outcome.starts_with("ok\"") => cool.next(),
                 Some(_) => warm.next(),
                 None => None,
             };
-            match curve.role {
+            curve.color.unwrap_or(match curve.role {
                 CurveRole::Data => own.unwrap_or(place),
-                CurveRole::Baseline => 1,
+                CurveRole::Baseline => BASELINE_COLOR,
                 CurveRole::Result => 2,
                 CurveRole::Reference => 6,
-            }
+            })
         };
         self.curves.iter().enumerate().map(place).collect()
     }
 
     /// Least and greatest value across and up, with some air.
     pub(super) fn bounds(&self) -> ((f64, f64), (f64, f64)) {
+        if let Some([across, up]) = self.window {
+            return (across.into(), up.into());
+        }
         let mut all = Vec::new();
         for curve in &self.curves {
             all.extend(&curve.points);
@@ -183,7 +205,7 @@ impl Chart {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plots::{Format, Tone, draw_chart};
+    use crate::plots::{Format, Tone, draw_chart, draw_chart_sized};
 
     fn chart() -> Chart {
         let curve = |name: &str, dots| ChartCurve {
@@ -215,6 +237,25 @@ mod tests {
         let drawn = draw_chart(&chart(), Format::Png, Tone::Dark);
         assert_eq!(&drawn[1..4], b"PNG");
         assert_eq!(drawn, draw_chart(&chart(), Format::Png, Tone::Dark));
+    }
+
+    #[test]
+    fn a_chart_has_the_size_that_is_asked_for() {
+        for size in [[600, 400], [2_400, 1_000], [900, 900]] {
+            let png = draw_chart_sized(&chart(), Format::Png, Tone::Light, size);
+            let side = |at: usize| u32::from_be_bytes(png[at..at + 4].try_into().unwrap());
+            assert_eq!([side(16), side(20)], size);
+        }
+    }
+
+    #[test]
+    fn a_window_leaves_out_what_lies_beyond_it() {
+        let dots = |window| {
+            let svg = draw_chart(&Chart { window, ..chart() }, Format::Svg, Tone::Light);
+            String::from_utf8(svg).unwrap().matches("<circle").count()
+        };
+        // One dot is in the legend.
+        assert_eq!([dots(None), dots(Some([[2.5, 5.0], [0.0, 2.2]]))], [5, 2]);
     }
 
     #[test]

@@ -13,6 +13,8 @@ const LEGEND_TOP: f64 = 722.0;
 const LEGEND_ROW: f64 = 36.0;
 /// The width of a curve's sample in the legend.
 const SAMPLE: f64 = 44.0;
+/// The least height of the axes.
+const PANEL_MIN: f64 = 100.0;
 const LINE: f64 = 3.0;
 const MARKER: f64 = 7.0;
 
@@ -27,7 +29,8 @@ const SHAPES: [&[Point]; 7] = [
     &[(-1.3, 0.0), (0.9, 1.2), (0.9, -1.2)],
 ];
 
-pub(super) fn draw(chart: &Chart, theme: &Theme) -> Canvas {
+/// Without a `height`, the picture is as high as its legend needs.
+pub(super) fn draw(chart: &Chart, theme: &Theme, height: Option<f64>) -> Canvas {
     let (across, (low, high)) = chart.bounds();
     let (up, up_ticks) = if chart.is_logarithmic_up && low > 0.0 {
         (Scale::Log { low, high }, numbered_log_ticks(low, high))
@@ -38,12 +41,20 @@ pub(super) fn draw(chart: &Chart, theme: &Theme) -> Canvas {
     let left = MARGIN + 12.0 + labels.map(|label| theme.small().width(label)).fold(40.0, f64::max);
     let right = RIGHT - 24.0;
     let (across, NamedTicks { ticks, key }) = horizontal_axis(chart, across, right - left, theme);
-    let panel = Panel { left, right, top: TOP, bottom: BOTTOM, across, up };
 
-    let key_top = LEGEND_TOP + further_height(&ticks, theme);
-    let legend_top = key_top + key.len() as f64 * line_height(theme);
-    let legend = legend_places(chart, (left, legend_top), theme);
-    let height = legend.last().map_or(legend_top, |entry| entry.bottom(theme));
+    let lay_out = |lower: f64| {
+        let key_top = LEGEND_TOP + lower + further_height(&ticks, theme);
+        let legend_top = key_top + key.len() as f64 * line_height(theme);
+        let legend = legend_places(chart, (left, legend_top), theme);
+        let height = legend.last().map_or(legend_top, |entry| entry.bottom(theme));
+        (key_top, legend, height)
+    };
+    let lower = height.map_or(0.0, |height| {
+        (height.round() - lay_out(0.0).2.floor()).max(TOP + PANEL_MIN - BOTTOM)
+    });
+    let (key_top, legend, height) = lay_out(lower);
+    let panel = Panel { left, right, top: TOP, bottom: BOTTOM + lower, across, up };
+
     let mut canvas = Canvas::new(WIDTH, height as u32, theme.background);
     for (row, line) in key.iter().enumerate() {
         canvas.text((left, key_top + row as f64 * line_height(theme)), line, theme.small());
@@ -53,20 +64,33 @@ pub(super) fn draw(chart: &Chart, theme: &Theme) -> Canvas {
     panel.draw_up(&mut canvas, theme, &up_ticks, &chart.up);
     for (from, until) in &chart.bands {
         let from = panel.x(*from);
-        canvas.rectangle((from, TOP), (panel.x(*until).max(from + 1.0), BOTTOM), theme.shade);
+        canvas.rectangle((from, TOP), (panel.x(*until).max(from + 1.0), panel.bottom), theme.shade);
     }
     for (curve, style) in chart.curves.iter().zip(chart.color_places()) {
         draw_intervals(&mut canvas, &panel, curve, color(style));
     }
     panel.draw_frame(&mut canvas, theme);
-    for ((curve, style), Entry { at: (x, y), lines }) in
-        chart.curves.iter().zip(chart.color_places()).zip(legend)
-    {
+    let is_shown = |[x, y]: &&[f64; 2]| {
+        chart.window.is_none()
+            || [across.way(*x), up.way(*y)].iter().all(|way| (0.0..=1.0).contains(way))
+    };
+    let styled = || chart.curves.iter().zip(chart.color_places());
+    for (curve, style) in styled() {
         for part in curve.points.split(|point| !point.iter().all(|value| value.is_finite())) {
-            let points = Vec::from_iter(part.iter().map(|[x, y]| panel.point(*x, *y)));
-            draw_line(&mut canvas, curve, style, &points);
-            points.into_iter().for_each(|point| draw_marker(&mut canvas, curve, style, point));
+            if chart.window.is_some() {
+                let pieces = part.windows(2).filter_map(|ends| within(&panel, ends[0], ends[1]));
+                pieces.for_each(|piece| draw_line(&mut canvas, curve, style, &piece));
+            } else {
+                let points = Vec::from_iter(part.iter().map(|[x, y]| panel.point(*x, *y)));
+                draw_line(&mut canvas, curve, style, &points);
+            }
+            for [x, y] in part.iter().filter(is_shown) {
+                draw_marker(&mut canvas, curve, style, panel.point(*x, *y));
+            }
         }
+    }
+    let named = styled().filter(|(curve, _)| !curve.name.is_empty());
+    for ((curve, style), Entry { at: (x, y), lines }) in named.zip(legend) {
         draw_line(&mut canvas, curve, style, &[(x, y), (x + SAMPLE, y)]);
         draw_marker(&mut canvas, curve, style, (x + SAMPLE / 2.0, y));
         for (row, line) in lines.iter().enumerate() {
@@ -78,16 +102,42 @@ pub(super) fn draw(chart: &Chart, theme: &Theme) -> Canvas {
         }
     }
 
-    for ([x, y], remark) in &chart.remarks {
+    for ([x, y], remark) in chart.remarks.iter().filter(|(at, _)| is_shown(&at)) {
         let (x, y) = panel.point(*x, *y);
-        let (aside, align) =
-            if x > (left + right) / 2.0 { (-12.0, Align::Right) } else { (12.0, Align::Left) };
-        canvas.text((x + aside, y - 16.0), remark, theme.small().align(align));
+        let (aside, align, room) = if x > (left + right) / 2.0 {
+            (-12.0, Align::Right, x - left)
+        } else {
+            (12.0, Align::Left, right - x)
+        };
+        for (row, line) in theme.small().wrap(remark, room - 12.0).iter().rev().enumerate() {
+            let y = y - 16.0 - row as f64 * line_height(theme);
+            canvas.text((x + aside, y), line, theme.small().align(align));
+        }
     }
     if chart.curves.is_empty() {
         panel.draw_absence(&mut canvas, theme, "nothing to show");
     }
     canvas
+}
+
+/// The part of a straight line that lies within the axes (Liang and Barsky 1984).
+fn within(panel: &Panel, from: [f64; 2], to: [f64; 2]) -> Option<[Point; 2]> {
+    let [from, to] = [from, to].map(|[x, y]| [panel.across.way(x), panel.up.way(y)]);
+    let (mut first, mut last) = (0.0_f64, 1.0_f64);
+    for (from, to) in from.into_iter().zip(to) {
+        if from == to {
+            (0.0..=1.0).contains(&from).then_some(())?;
+        } else {
+            let [low, high] = [0.0, 1.0].map(|edge| (edge - from) / (to - from));
+            (first, last) = (first.max(low.min(high)), last.min(low.max(high)));
+        }
+    }
+
+    let at = |share: f64| {
+        let [x, y] = [0, 1].map(|axis| from[axis] + share * (to[axis] - from[axis]));
+        (panel.left + x * (panel.right - panel.left), panel.bottom - y * (panel.bottom - panel.top))
+    };
+    (first < last).then(|| [at(first), at(last)])
 }
 
 fn horizontal_axis(
@@ -125,7 +175,7 @@ impl Entry {
 fn legend_places(chart: &Chart, (left, top): Point, theme: &Theme) -> Vec<Entry> {
     let mut entries: Vec<Entry> = Vec::new();
     let (mut x, mut y) = (left, top);
-    for curve in &chart.curves {
+    for curve in chart.curves.iter().filter(|curve| !curve.name.is_empty()) {
         let width = SAMPLE + 10.0 + theme.small().width(&curve.name);
         if let Some(last) = entries.last().filter(|_| x + width > RIGHT) {
             (x, y) = (left, last.bottom(theme));

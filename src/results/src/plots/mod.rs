@@ -28,7 +28,7 @@ mod tests;
 
 pub use bars::{Bars, draw_bars};
 pub use canvas::encode as encode_png;
-pub use chart::{CURVE_COLORS, Chart, ChartCurve, CurveRole, HeatMap};
+pub use chart::{BASELINE_COLOR, CURVE_COLORS, Chart, ChartCurve, CurveRole, HeatMap, YOURS};
 pub use elections::{ElectionCurve, ElectionPoint, draw_elections};
 pub use fonts::unreadable_in_png;
 pub use learning::LearningCurve;
@@ -110,20 +110,32 @@ pub fn draw(kind: Kind, format: Format, tone: Tone, run: &Run) -> Vec<u8> {
         Kind::Latency => latency::draw(run, &theme),
         Kind::Learning => learning::draw(run, &theme),
     };
-    match format {
-        Format::Svg => canvas.svg(),
-        Format::Png => canvas.png(),
-    }
+    print(&canvas, format)
 }
 
 /// Draws a chart; returns the bytes of the file.
 pub fn draw_chart(chart: &Chart, format: Format, tone: Tone) -> Vec<u8> {
+    print(&canvas_of(chart, tone, None), format)
+}
+
+/// The same with a width and height in pixels. Texts grow with the width. A heat map keeps its
+/// proportions, and so does a chart that would have no room for its curves.
+pub fn draw_chart_sized(chart: &Chart, format: Format, tone: Tone, size: [u32; 2]) -> Vec<u8> {
+    let factor = f64::from(size[0]) / f64::from(WIDTH);
+    print(&canvas_of(chart, tone, Some(f64::from(size[1]) / factor)).scaled(factor), format)
+}
+
+fn canvas_of(chart: &Chart, tone: Tone, height: Option<f64>) -> canvas::Canvas {
     let theme = style::Theme::of(tone);
     let mut canvas = match &chart.map {
         Some(map) => heat_map::draw(chart, map, &theme.for_print()),
-        None => curves::draw(chart, &theme.for_print()),
+        None => curves::draw(chart, &theme.for_print(), height),
     };
     draw_heading(&mut canvas, &theme, &chart.title, &chart.subtitle);
+    canvas
+}
+
+fn print(canvas: &canvas::Canvas, format: Format) -> Vec<u8> {
     match format {
         Format::Svg => canvas.svg(),
         Format::Png => canvas.png(),

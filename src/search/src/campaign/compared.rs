@@ -6,7 +6,7 @@ use hms_scenario::Problem;
 use super::file::{AlgorithmName, Entry, File, Search};
 use super::reader::Reader;
 use super::settings::Settings;
-use super::variant::Variant;
+use super::variant::{OPERATOR_KEYS, Variant};
 use super::{CampaignError, Named, SearchCampaign, resolve};
 
 /// The default budget of each search. Within it, the genetic algorithms get ahead of random search.
@@ -50,6 +50,21 @@ pub(crate) fn slug(name: &str) -> String {
     Vec::from_iter(words.filter(|word| !word.is_empty())).join("-").to_lowercase()
 }
 
+/// The keys of a campaign, without its method and its seed.
+pub(crate) fn without_method(text: &str) -> toml::Table {
+    let mut file: toml::Table = text.parse().unwrap_or_default();
+    file.remove("islands");
+    for (name, keys) in
+        [("search", &["algorithm"][..]), ("search", &OPERATOR_KEYS), ("seeds", &["root"])]
+    {
+        if let Some(toml::Value::Table(table)) = file.get_mut(name) {
+            table.retain(|key, _| !keys.contains(&key));
+        }
+    }
+    file.retain(|_, value| value.as_table().is_none_or(|table| !table.is_empty()));
+    file
+}
+
 impl SearchCampaign {
     /// The campaign of one search of its comparison. All variants have the same seeds in a
     /// repetition, which counts from 1.
@@ -60,16 +75,36 @@ impl SearchCampaign {
     ) -> Result<SearchCampaign, CampaignError> {
         let trials = self.compared.as_ref().map_or(TRIALS, |compared| compared.trials);
         let Seed(seed) = self.settings.master_seed.derive("repetition", u64::from(number));
-        let mut file: toml::Table = self.text.parse().expect("it has been read");
+        let limits = [
+            ("generations", GENERATIONS_MAX),
+            ("trials", i64::try_from(trials).unwrap_or(i64::MAX)),
+            ("window", self.settings.window as i64),
+        ];
+        let limits = limits.into_iter().map(|(key, limit)| (key.to_owned(), limit.into()));
+        self.with_search(limits.collect(), variant, seed)
+    }
 
-        let mut search = variant.keys();
-        file.remove("islands");
+    /// The same campaign with another method and seed.
+    pub(crate) fn repeated(
+        &self,
+        method: &Variant,
+        seed: u64,
+    ) -> Result<SearchCampaign, CampaignError> {
+        let mut rest = without_method(&self.text);
+        let search = rest.remove("search").and_then(|search| search.try_into().ok());
+        self.with_search(search.unwrap_or_default(), method, seed)
+    }
+
+    /// The same with a `[search]` that has these keys and those of a method.
+    fn with_search(
+        &self,
+        mut search: toml::Table,
+        method: &Variant,
+        seed: u64,
+    ) -> Result<SearchCampaign, CampaignError> {
+        let mut file = without_method(&self.text);
+        search.extend(method.keys());
         file.extend(search.remove_entry("islands"));
-        search.extend([
-            ("generations".to_owned(), GENERATIONS_MAX.into()),
-            ("trials".to_owned(), i64::try_from(trials).unwrap_or(i64::MAX).into()),
-            ("window".to_owned(), (self.settings.window as i64).into()),
-        ]);
         file.insert("search".to_owned(), search.into());
         file.insert("name".to_owned(), self.name.clone().into());
         let seeds = file.entry("seeds").or_insert(toml::Table::new().into());
@@ -81,7 +116,7 @@ impl SearchCampaign {
         let named = Named {
             base: self.genes.base().clone(),
             scenarios: self.scenarios.clone(),
-            phases: Vec::new(),
+            phases: self.phases.clone(),
             presets: self.presets.clone(),
         };
         resolve(&self.path, file.to_string(), Some(named))

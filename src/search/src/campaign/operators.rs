@@ -21,7 +21,7 @@ pub(crate) struct Row<T> {
     pub(crate) operator: T,
     pub(crate) name: &'static str,
     families: &'static [Family],
-    about: &'static str,
+    pub(crate) about: &'static str,
 }
 
 /// Selections, crossovers or mutations.

@@ -16,7 +16,7 @@ pub(crate) const SEARCH_SEEDS: usize = 10;
 /// The most search seeds. More expose a leader that only suits the seeds so far.
 pub(crate) const SEARCH_SEEDS_MAX: usize = 30;
 /// New candidates of a generation.
-pub(crate) const OFFSPRING: usize = 16;
+pub const OFFSPRING: usize = 16;
 /// The trials of a search for each seed that a new candidate runs at first, and the most episodes.
 const TRIALS_PER_FIRST_SEED: u64 = 300;
 const FIRST_EPISODES_MAX: u64 = 5;

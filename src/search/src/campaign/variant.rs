@@ -9,6 +9,10 @@ use super::file::{AlgorithmName, Islands, TopologyName};
 use super::operators::{Crossover, Family, Kind, Mutation, Operators};
 use super::settings::Settings;
 
+/// The keys that set the population and the operators.
+pub(crate) const OPERATOR_KEYS: [&str; 6] =
+    ["population", "selection", "crossover", "crossover_rate", "mutation", "mutation_rate"];
+
 /// A method among `algorithms`. What it does not state comes from `[search]` and `[islands]`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -67,6 +71,54 @@ impl Variant {
             self.islands.as_ref().map(|islands| format!("{} islands", islands.count)),
         ];
         self.name.clone().unwrap_or(Vec::from_iter(words.into_iter().flatten()).join(", "))
+    }
+
+    /// Reads settings such as `population=8`.
+    ///
+    /// # Errors
+    /// The cause, with the setting.
+    pub fn parse(settings: &[String]) -> Result<Variant, String> {
+        let mut keys = toml::Table::new();
+        for setting in settings {
+            let (key, value) = setting.split_once('=').unwrap_or((setting, ""));
+            if !OPERATOR_KEYS.contains(&key) {
+                return Err(format!(
+                    "{setting}: expected KEY=VALUE with one of {}",
+                    OPERATOR_KEYS.join(", ")
+                ));
+            }
+            keys.insert(key.to_owned(), value.parse().unwrap_or(toml::Value::from(value)));
+            let read: Result<Variant, _> = keys.clone().try_into();
+            read.map_err(|error| format!("{setting}: {}", error.message()))?;
+        }
+        Ok(keys.try_into().expect("each key has been read"))
+    }
+
+    /// The name of its algorithm.
+    pub fn algorithm(&self) -> String {
+        self.algorithm.unwrap_or(AlgorithmName::Guided).key()
+    }
+
+    /// The same with another algorithm, and without the operators that this lacks.
+    pub fn with_algorithm(&self, name: &str) -> Variant {
+        let bare = Variant { algorithm: AlgorithmName::named(name), ..Variant::default() };
+        let islands =
+            self.islands.clone().filter(|_| bare.algorithm != Some(AlgorithmName::Guided));
+        Variant { name: None, ..bare.beside(&Variant { islands, ..self.clone() }) }
+    }
+
+    /// The operators that its algorithm has under a key, each with what it is; `None` if it does not
+    /// take that key. A rate has none.
+    pub fn choices(&self, key: &str) -> Option<Vec<(&'static str, &'static str)>> {
+        let algorithm = self.algorithm.unwrap_or(AlgorithmName::Guided);
+        let family = algorithm.family(self.islands.is_some());
+        let choices = if key.ends_with("_rate") { Vec::new() } else { operators_of(key, family) };
+        algorithm.takes(key, self.islands.is_some()).then_some(choices)
+    }
+
+    /// Whether it states nothing.
+    pub fn is_empty(&self) -> bool {
+        *self == Variant::default()
     }
 
     /// It with what it lacks from a `common` one, as far as its algorithm has that.
@@ -138,6 +190,17 @@ impl Variant {
             }
         }
 
+        if self.population.is_some_and(|size| !(4..=10_000).contains(&size)) {
+            problems.push(Problem::new("population", "a population has 4 to 10,000 members"));
+        }
+        for (key, rate) in
+            [("crossover_rate", self.crossover_rate), ("mutation_rate", self.mutation_rate)]
+        {
+            if rate.is_some_and(|rate| !(0.0..=1.0).contains(&rate)) {
+                problems.push(Problem::new(key, format!("`{key}` is a share from 0 to 1")));
+            }
+        }
+
         let population = self.population.map_or(settings.population, |size| size as usize);
         let islands = self.islands.as_ref().map(Islands::migration);
         let applied = Settings { algorithm, population, operators, islands, ..settings.clone() };
@@ -170,13 +233,20 @@ fn operator<T: Kind>(name: Option<&str>) -> Option<T> {
     Some(T::TABLE.iter().find(|row| Some(row.name) == name)?.operator)
 }
 
-/// The operators that a family has under a key.
-fn names_of(key: &str, family: Family) -> Vec<&'static str> {
-    match key {
-        Crossover::KEY => Crossover::of(family).map(|row| row.name).collect(),
-        Mutation::KEY => Mutation::of(family).map(|row| row.name).collect(),
-        _ => super::operators::Selection::of(family).map(|row| row.name).collect(),
+/// The operators that a family has under a key, each with what it is.
+fn operators_of(key: &str, family: Family) -> Vec<(&'static str, &'static str)> {
+    fn rows<T: Kind>(family: Family) -> Vec<(&'static str, &'static str)> {
+        T::of(family).map(|row| (row.name, row.about)).collect()
     }
+    match key {
+        Crossover::KEY => rows::<Crossover>(family),
+        Mutation::KEY => rows::<Mutation>(family),
+        _ => rows::<super::operators::Selection>(family),
+    }
+}
+
+fn names_of(key: &str, family: Family) -> Vec<&'static str> {
+    operators_of(key, family).into_iter().map(|(name, _)| name).collect()
 }
 
 impl Islands {

@@ -36,7 +36,7 @@ use self::seeds::Seeds;
 use self::sizes::Sizes;
 use crate::campaign::SearchCampaign;
 use crate::campaign::file::AlgorithmName;
-use crate::campaign::settings::{Baselines, Settings};
+use crate::campaign::settings::{Baselines, OFFSPRING, Settings};
 use crate::genes::space::{Changes, Gene, Space};
 use crate::goals::objective::Objective;
 use crate::storage::{BASE_STACK, holds_scenario};
@@ -144,6 +144,7 @@ impl SearchPlan {
         };
         let algorithm = algorithm.unwrap_or(AlgorithmName::Guided);
         let trials = request.trials.unwrap_or(default_trials);
+        let usual = Settings::of_scenario(inputs.seed(), algorithm, trials, has_episodes);
 
         // Second replicas have a lower price only if the search itself may add them. Otherwise their
         // gene comes after the searched ones, and is only offered beside the result.
@@ -158,7 +159,7 @@ impl SearchPlan {
             request: request.clone(),
             space,
             criteria,
-            settings: Settings::of_scenario(inputs.seed(), algorithm, trials, has_episodes),
+            settings: request.settings(&usual).map_err(SearchError::Request)?,
             shape: Shape { is_campaign: false, has_episodes, sizes },
         })?;
         Ok(SearchPlan { left_out, ..plan }.with_shares())
@@ -379,6 +380,11 @@ impl SearchPlan {
             if !names.is_empty() {
                 text += &format!("{key} = {}\n", toml::Value::from(names));
             }
+        }
+        let mut operators = self.request.operators.clone();
+        operators.population.take_if(|size| *size as usize == OFFSPRING);
+        if !operators.is_empty() {
+            text += &format!("operators = {}\n", toml::Value::from(operators.label()));
         }
         if !self.start.is_empty() {
             let changes: Vec<_> = self.start.iter().map(|(gene, value)| [gene, value]).collect();

@@ -12,6 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::campaign::file;
 use crate::campaign::file::AlgorithmName;
+use crate::campaign::settings::Settings;
+use crate::campaign::variant::Variant;
 use crate::genes::space::Space;
 use crate::goals::objective::Objective;
 
@@ -34,6 +36,9 @@ pub struct Request {
     pub genes: Vec<String>,
     /// One of [`algorithms`]; by default the first.
     pub algorithm: Option<String>,
+    /// Its population and operators.
+    #[serde(skip_serializing_if = "Variant::is_empty")]
+    pub operators: Variant,
     /// The trials of the generations. By default their number grows with that of the genes.
     pub trials: Option<u64>,
     /// Leaves the stress test out.
@@ -51,6 +56,11 @@ pub fn algorithms(objectives: usize) -> Vec<&'static str> {
     [GUIDED].into_iter().chain(file::algorithms().map(|(name, _)| name).filter(suits)).collect()
 }
 
+/// What an algorithm is, in a sentence.
+pub fn about_algorithm(name: &str) -> &'static str {
+    file::algorithms().find(|(known, _)| *known == name).map_or("", |(_, about)| about)
+}
+
 fn engine(name: &str) -> Option<AlgorithmName> {
     AlgorithmName::named(name)
         .filter(|algorithm| !matches!(algorithm, AlgorithmName::Default | AlgorithmName::Guided))
@@ -62,14 +72,42 @@ impl Request {
         let objectives = self.objectives.iter().map(|name| ("objective", name.clone()));
         let genes = (!self.genes.is_empty()).then(|| ("genes", self.genes.join(",")));
         let algorithm = self.algorithm.clone().map(|name| ("algorithm", name));
+        let operators = self.operators.keys().into_iter().map(|(key, value)| {
+            ("search", format!("{key}={}", value.as_str().map_or(value.to_string(), str::to_owned)))
+        });
         let trials = self.trials.map(|count| ("trials", count.to_string()));
         let mut text = String::new();
-        for (flag, value) in objectives.chain(genes).chain(algorithm).chain(trials) {
+        for (flag, value) in objectives.chain(genes).chain(algorithm).chain(operators).chain(trials)
+        {
             let _ = write!(text, " --{flag} {}", quoted(value));
         }
         text += if self.full_size { " --full-size" } else { "" };
         text += if self.no_stress { " --no-stress" } else { "" };
         text + if self.allow_duplicate_writes { " --allow-duplicate-writes" } else { "" }
+    }
+
+    /// Its algorithm with population and operators.
+    pub fn method(&self) -> Variant {
+        let algorithm = AlgorithmName::named(self.algorithm.as_deref().unwrap_or(GUIDED));
+        Variant { algorithm, ..self.operators.clone() }
+    }
+
+    /// Takes algorithm, population and operators from a method.
+    pub fn set_method(&mut self, method: &Variant) {
+        self.algorithm = Some(method.algorithm()).filter(|name| name != GUIDED);
+        self.operators = Variant { name: None, algorithm: None, islands: None, ..method.clone() };
+    }
+
+    /// Some settings with the requested population and operators.
+    pub(crate) fn settings(&self, usual: &Settings) -> Result<Settings, String> {
+        self.operators.applied_to(usual).map_err(|problems| {
+            let fix = problems[0].expected.iter().chain(&problems[0].help);
+            format!(
+                "--search: {}{}",
+                problems[0].message,
+                String::from_iter(fix.map(|fix| format!("\n  fix: {fix}")))
+            )
+        })
     }
 
     /// The objectives that the request names, or else the scenario, without duplicates.

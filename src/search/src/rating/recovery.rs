@@ -3,11 +3,15 @@
 use std::collections::BTreeMap;
 
 use hms_machine::Seed;
+use hms_study::units::time_text;
 use hms_trial::Restoration;
 use serde::{Deserialize, Serialize};
 
 /// The file that holds a [`Recovery`].
 pub(crate) const RECOVERY_FILE: &str = "recovery.json";
+
+/// A recovery that is later by fewer seconds is no price.
+const DELAY_SHOWN: f64 = 0.05;
 
 /// The same faults under both stacks.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -64,6 +68,33 @@ pub struct FaultOrigin {
 }
 
 impl Recovery {
+    /// The names of the faults.
+    pub fn names(&self) -> Vec<String> {
+        self.baseline.phases().into_iter().map(|(name, _)| name).collect()
+    }
+
+    /// Only the faults of a name.
+    pub fn of(&self, name: &str) -> Recovery {
+        let named = |faults: &Faults| {
+            Faults(faults.0.iter().filter(|fault| fault.label() == name).cloned().collect())
+        };
+        Recovery { baseline: named(&self.baseline), optimized: named(&self.optimized) }
+    }
+
+    /// The mean times to restore service after the faults of a name, before and after, if the changes
+    /// make that noticeably slower.
+    pub fn price(&self, name: &str) -> Option<[f64; 2]> {
+        let [before, after] =
+            [&self.baseline, &self.optimized].map(|side| side.mean_time_to_restore(name));
+        (after? - before? >= DELAY_SHOWN).then_some([before?, after?])
+    }
+
+    /// The same in the words of the report.
+    pub fn price_text(&self, name: &str) -> Option<String> {
+        let [before, after] = self.price(name)?.map(time_text);
+        Some(format!("Mean time to restore service ({name}): {before} → {after}."))
+    }
+
     /// The fault of a name whose times before and after are nearest to the means of that name.
     pub fn typical(&self, name: &str) -> Option<FaultOrigin> {
         let mean_before = self.baseline.mean_time_to_restore(name)?;
@@ -75,19 +106,10 @@ impl Recovery {
         })
     }
 
-    /// The fault whose time to detect is nearest to this, before or after the changes.
-    pub fn detected_in(&self, seconds: f64, is_after: bool) -> Option<FaultOrigin> {
-        self.nearest(|before, after| {
-            let times = if is_after { after } else { before };
-            Some((times.time_to_detect? - seconds).abs())
-        })
-    }
-
-    /// The same for the time to restore service.
-    pub fn restored_in(&self, seconds: f64, is_after: bool) -> Option<FaultOrigin> {
-        self.nearest(|before, after| {
-            let times = if is_after { after } else { before };
-            Some((times.time_to_restore - seconds).abs())
+    /// The fault that the baseline took longest to overcome, or `to_detect`.
+    pub fn longest(&self, to_detect: bool) -> Option<FaultOrigin> {
+        self.nearest(|before, _| {
+            Some(-if to_detect { before.time_to_detect? } else { before.time_to_restore })
         })
     }
 

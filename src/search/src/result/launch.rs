@@ -1,6 +1,7 @@
 //! What a search was asked for. With it, a folder can continue by itself.
 
 use std::fs;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::Path;
 
 use hms_inputs::files::{self, FileError};
@@ -9,6 +10,8 @@ use hms_machine::Seed;
 use hms_trial::Detail;
 use serde::{Deserialize, Serialize};
 
+use crate::campaign::compared::without_method;
+use crate::campaign::variant::Variant;
 use crate::campaign::{Frozen, SearchCampaign};
 use crate::plan::change::{StoredChange, stored_changes};
 use crate::plan::request::Request;
@@ -84,6 +87,37 @@ impl Launch {
         plan.start_from(&self.start);
         Ok(plan)
     }
+
+    /// The same search with another method and seed.
+    ///
+    /// # Errors
+    /// If its campaign does not allow that method.
+    pub fn repeated(&self, method: &Variant, seed: u64) -> Result<Launch, SearchError> {
+        let mut launch = Launch { inputs: self.inputs.with_seed(Seed(seed)), ..self.clone() };
+        match &self.campaign {
+            Some(campaign) => {
+                let repeated = campaign.repeated(method, seed);
+                launch.campaign =
+                    Some(repeated.map_err(|error| SearchError::Request(error.to_string()))?);
+            }
+            None => launch.request.set_method(method),
+        }
+        Ok(launch)
+    }
+}
+
+/// A number that all searches have in common which differ only in method and seed.
+pub(super) fn problem_in(folder: &Path) -> Option<u64> {
+    let mut launch: serde_json::Value =
+        serde_json::from_slice(&fs::read(folder.join(FILE)).ok()?).ok()?;
+    launch.as_object_mut()?.remove("seed");
+    launch["request"].as_object_mut()?.retain(|key, _| key != "algorithm" && key != "operators");
+    if let Some(campaign) = launch.get_mut("campaign").and_then(serde_json::Value::as_object_mut) {
+        let mut keys = without_method(campaign.get("text")?.as_str()?);
+        keys.remove("name");
+        campaign.insert("text".to_owned(), serde_json::to_value(keys).ok()?);
+    }
+    Some(BuildHasherDefault::<DefaultHasher>::default().hash_one(launch.to_string()))
 }
 
 pub(super) fn write(folder: &Path, plan: &SearchPlan) -> Result<(), FileError> {

@@ -8,6 +8,7 @@ pub(crate) mod first_format;
 pub mod folder;
 pub(crate) mod inheritance;
 pub(crate) mod launch;
+pub mod listing;
 mod measured;
 pub(crate) mod recommendation;
 pub(crate) mod sections;

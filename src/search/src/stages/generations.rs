@@ -35,9 +35,7 @@ impl Run<'_> {
     pub(super) fn evolve(&mut self) -> Result<(), SearchError> {
         self.record()?;
         let table = self.trials.table;
-        table.within(self.allowance_of_generations(), || {
-            if self.search.try_rules(&mut self.trials)? { self.record() } else { Ok(()) }
-        })?;
+        table.within(self.allowance_of_generations(), || self.try_rules())?;
 
         // A campaign whose budget is spent still runs one generation in its last phase.
         let mut is_spent = false;
@@ -62,6 +60,19 @@ impl Run<'_> {
 
         self.refuse_if_all_have_failed()?;
         Ok(self.search.use_equal_weights(&mut self.trials)?)
+    }
+
+    fn try_rules(&mut self) -> Result<(), SearchError> {
+        let rules = self.search.rules(&self.trials);
+        if rules.is_empty() {
+            return Ok(());
+        }
+        let texts =
+            |rule| stored_changes(self.plan, rule).into_iter().map(|change| change.text).collect();
+        (self.surroundings.show)(self.progress(Phase::Starting(rules.iter().map(texts).collect())));
+
+        self.search.adopt(&mut self.trials, &rules)?;
+        self.record()
     }
 
     /// Runs a generation, and then the gate if it is due. Returns why the search ends, if it does.

@@ -58,6 +58,8 @@ use crate::storage::EvolveError;
 pub enum Phase {
     /// It has timed a trial, and is about to begin. A short search leaves this out.
     Planned(Estimate),
+    /// It has measured the baseline, and races the rules by hand, which have these changes.
+    Starting(Vec<Vec<String>>),
     /// It runs the offspring of a generation.
     Searching {
         /// Number of the generation, from 1.

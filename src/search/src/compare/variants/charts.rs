@@ -1,14 +1,15 @@
 //! The charts of a comparison of algorithms, from its table of leaders.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use hms_results::plots::{Chart, ChartCurve};
 use hms_results::{Columns, ResultsError};
 use hms_study::statistics::{CONFIDENCE, Friedman, estimate};
 
-use super::LEADERS;
+use super::{LEADERS, SEARCHES};
 use crate::Objective;
+use crate::campaign::compared::slug;
 use crate::charts::WINNERS;
 use crate::charts::rows::Rows;
 
@@ -62,10 +63,19 @@ pub fn charts(folder: &Path) -> Result<Vec<(String, Chart)>, ResultsError> {
             [position as f64 + SPREAD * ((number as f64 + 0.5) / repetitions - 0.5), loss]
         };
         let points =
-            losses_after(&rows, f64::INFINITY).into_iter().enumerate().map(point).collect();
+            Vec::from_iter(losses_after(&rows, f64::INFINITY).into_iter().enumerate().map(point));
+        let leaders = rows.numbers("winner").into_iter().zip(rows.numbers("feasible"));
+        let broken = points.iter().zip(leaders.filter(|(is_winner, _)| *is_winner == 1.0));
+        let broken = broken.filter(|(_, (_, is_feasible))| *is_feasible == 0.0);
+        winners.remarks.extend(broken.map(|(at, _)| (*at, "breaks a constraint".to_owned())));
         winners.curves.push(ChartCurve { points, dots: true, marked: true, ..blank });
     }
     Ok(vec![("convergence".to_owned(), convergence), (WINNERS.to_owned(), winners)])
+}
+
+/// The folder of a search in a comparison. `repetition` counts from 1.
+pub fn folder_of(comparison: &Path, method: &str, repetition: usize) -> PathBuf {
+    comparison.join(SEARCHES).join(format!("{}-{repetition}", slug(method)))
 }
 
 /// For each search of one algorithm, the loss of its leader after so many trials.

@@ -12,10 +12,10 @@ use std::path::{Path, PathBuf};
 
 use hms_study::outcomes::Table;
 
-pub use self::charts::charts;
+pub use self::charts::{charts, folder_of};
 pub use self::ranking::{Ranked, Ranking};
 use super::{Harness, Judgement};
-use crate::campaign::compared::{Compared, slug};
+use crate::campaign::compared::Compared;
 use crate::plan::conditions::Condition;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::objective::baseline_figures;
@@ -69,7 +69,7 @@ pub(crate) fn compare(
     for variant in &compared.variants {
         for repetition in 1..=compared.repetitions {
             let algorithm = variant.label();
-            let folder = folder.join(SEARCHES).join(format!("{}-{repetition}", slug(&algorithm)));
+            let folder = folder_of(folder, &algorithm, repetition as usize);
             let found = search(&plan.repetition(variant, repetition)?, &folder)?;
             let (trials_used, leaders) = judge(&mut harness, found, compared.trials)?;
             searches.push(Searched { algorithm, folder, repetition, trials_used, leaders });

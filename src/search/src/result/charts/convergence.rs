@@ -1,4 +1,5 @@
-//! The best candidate so far over the trials, and at its end the held-out result.
+//! The best candidate so far over the trials, and at its end the held-out result. Each is a percentage
+//! of the baseline on its own seeds, so that both have one scale.
 
 use hms_machine::sort::SharedSort;
 use hms_results::Columns;
@@ -8,14 +9,22 @@ use super::rows::Rows;
 use super::{YOURS, axis_name, dots};
 use crate::goals::objective::Objective;
 use crate::plan::conditions::Condition;
+use crate::rating::fate::Fate;
 use crate::result::verdict_tables::{BASELINE, HELD_OUT, OPTIMIZED, SEARCH};
 
 /// Where the winner's step ends and where the held-out result stands, as multiples of the trials of the
 /// generations. The trials of choice and verdict would squeeze these into a corner.
-const WINNER_UNTIL: f64 = 1.07;
-const HELD_OUT_AT: f64 = 1.14;
+pub(super) const WINNER_UNTIL: f64 = 1.07;
+pub(super) const HELD_OUT_AT: f64 = 1.14;
+/// A winner that is worse than the last leader by a smaller share needs no remark.
+const SETBACK_MIN: f64 = 0.03;
 
-pub(super) fn chart(objective: &Objective, generations: &Columns, verdict: &Rows<'_>) -> Chart {
+/// Also returns whether the values are percentages, which needs a baseline above 0.
+pub(super) fn chart(
+    objective: &Objective,
+    [generations, history]: [&Columns; 2],
+    verdict: &Rows<'_>,
+) -> (Chart, bool) {
     let column = objective.column();
     let generations = Rows::all(generations);
     let verdict = verdict.with("figure", column).with("condition", Condition::Scenario.key());
@@ -26,17 +35,34 @@ pub(super) fn chart(objective: &Objective, generations: &Columns, verdict: &Rows
     let end = if held_out.seeds().is_some() { WINNER_UNTIL * last } else { last };
     let of_generations = |side: &str| generations.scaled(&format!("{side}_{column}"), objective);
 
+    let bases = of_generations("base");
+    let held_out_base = held_out.with("stack", BASELINE).values(objective).pop();
+    let is_relative =
+        bases.iter().chain(&held_out_base).all(|base| base.is_finite() && *base > 0.0);
+    let factor = |base: f64| if is_relative { 100.0 / base } else { 1.0 };
+    // What follows the generations has the baseline of the last.
+    let factor_at =
+        |step: usize| bases.get(step).or(bases.last()).map_or(1.0, |base| factor(*base));
+    let scaled = |values: &[f64]| {
+        Vec::from_iter(values.iter().enumerate().map(|(step, value)| factor_at(step) * value))
+    };
+
     // The baseline is known from the start.
     trials.iter_mut().take(1).for_each(|first| *first = 0.0);
-    // Its figure differs from the held-out one, so its name says which seeds it has run.
-    let name = format!("{YOURS}, search seeds");
-    let baseline = stairs(&name, CurveRole::Baseline, &trials, &of_generations("base"), end);
-    let mut references =
-        vec![stairs("best preset", CurveRole::Reference, &trials, &of_generations("preset"), end)];
+    let baseline = if is_relative {
+        let end = held_out_base.map_or(end, |_| HELD_OUT_AT * last);
+        stairs(YOURS, CurveRole::Baseline, &[0.0], &[100.0], end)
+    } else {
+        // Its figure differs from the held-out one, so its name says which seeds it has run.
+        stairs(&format!("{YOURS}, search seeds"), CurveRole::Baseline, &trials, &bases, end)
+    };
+    let presets = scaled(&of_generations("preset"));
+    let mut references = vec![stairs("best preset", CurveRole::Reference, &trials, &presets, end)];
     for (name, value) in
         on_search_seeds.texts("stack").into_iter().zip(on_search_seeds.values(objective))
     {
         if name != BASELINE && name != OPTIMIZED {
+            let value = factor_at(bases.len()) * value;
             references.push(stairs(name, CurveRole::Reference, &[0.0], &[value], end));
         }
     }
@@ -57,32 +83,30 @@ pub(super) fn chart(objective: &Objective, generations: &Columns, verdict: &Rows
         values.push(value);
         intervals.extend(winner.intervals("", objective));
     }
-    let mut best = stairs("best candidate so far", CurveRole::Data, &trials, &values, end);
-    best.interval = intervals.into_iter().flat_map(|ends| [ends; 2]).collect();
+    let shown = scaled(&values);
+    let mut best = stairs("best candidate so far", CurveRole::Data, &trials, &shown, end);
+    let intervals = intervals.into_iter().enumerate();
+    best.interval =
+        intervals.flat_map(|(step, ends)| [ends.map(|end| factor_at(step) * end); 2]).collect();
+
+    let setback = |step: usize| {
+        let is_winner = step == generations.numbers("trials").len();
+        let cause = why_it_falls(
+            objective,
+            &Rows::all(history),
+            [values[step - 1], values[step]],
+            is_winner,
+        )?;
+        Some(([trials[step], shown[step]], cause))
+    };
+    let remarks = (1..values.len()).filter_map(setback).collect();
 
     let mut curves = vec![best, baseline];
     curves.extend(references);
-    let mut stacks = held_out.texts("stack");
-    // The winner comes last, after a second answer.
-    stacks.shared_sort_by_key(|stack| *stack == OPTIMIZED);
-    for stack in stacks {
-        let row = held_out.with("stack", stack);
-        let Some(value) = row.numbers("value").pop() else { continue };
-        let (who, role) = match stack {
-            BASELINE => ("yours", CurveRole::Baseline),
-            OPTIMIZED => ("optimized", CurveRole::Result),
-            _ => ("second answer", CurveRole::Reference),
-        };
-        let is_bound = row.numbers("censored").pop() == Some(1.0);
-        let name = format!("held-out, {who}: {}", objective.marked(value, is_bound));
-        let point = [HELD_OUT_AT * last, objective.axis().0 * value];
-        curves.push(ChartCurve {
-            interval: row.intervals("", objective),
-            ..dots(&name, role, vec![point])
-        });
-    }
+    let factor = held_out_base.map_or(1.0, factor);
+    curves.extend(held_out_dots(objective, &held_out, is_relative, [HELD_OUT_AT * last, factor]));
     curves.retain(|curve| curve.points.iter().any(|[_, value]| value.is_finite()));
-    Chart {
+    let chart = Chart {
         title: "Convergence".to_owned(),
         subtitle: subtitle(
             generations.seeds(),
@@ -90,10 +114,75 @@ pub(super) fn chart(objective: &Objective, generations: &Columns, verdict: &Rows
             has_winner,
         ),
         across: "trials".to_owned(),
-        up: axis_name(objective),
+        up: if is_relative { relative_name(objective) } else { axis_name(objective) },
         curves,
+        remarks,
         ..Chart::default()
+    };
+    (chart, is_relative)
+}
+
+pub(super) fn relative_name(objective: &Objective) -> String {
+    format!("{}, in % of yours on the same seeds", objective.label())
+}
+
+/// Why the best value has got worse, if it has: mostly since the leader has proved harmful.
+fn why_it_falls(
+    objective: &Objective,
+    history: &Rows<'_>,
+    [before, after]: [f64; 2],
+    is_winner: bool,
+) -> Option<String> {
+    // A loss rises with its value, unless more is better.
+    let sign = (objective.value(2.0) - objective.value(1.0)).signum();
+    if sign * (after - before) <= 0.0 {
+        return None;
     }
+
+    let values = history.scaled(&format!("shared_{}", objective.column()), objective);
+    let is_unsafe =
+        |fate: &str| [Fate::Harmful, Fate::OverLimit].iter().any(|known| known.name() == fate);
+    let mut candidates = values.into_iter().zip(history.texts("fate")).zip(history.texts("reason"));
+    match candidates.find(|((value, fate), _)| *value == before && is_unsafe(fate)) {
+        Some((_, reason)) => Some(format!("the leader {reason}")),
+        None => (is_winner && (after / before - 1.0).abs() >= SETBACK_MIN)
+            .then(|| "the winner, after its checks".to_owned()),
+    }
+}
+
+/// The winner and a second answer on the held-out seeds, `at` so many trials and times a `factor`.
+fn held_out_dots(
+    objective: &Objective,
+    held_out: &Rows<'_>,
+    is_relative: bool,
+    [at, factor]: [f64; 2],
+) -> Vec<ChartCurve> {
+    let text = |row: &Rows<'_>| {
+        let is_bound = row.numbers("censored").pop() == Some(1.0);
+        Some(objective.marked(row.numbers("value").pop()?, is_bound))
+    };
+    let yours = text(&held_out.with("stack", BASELINE)).filter(|_| is_relative);
+    let from = yours.map_or_else(String::new, |yours| format!("{yours} → "));
+
+    let mut stacks = held_out.texts("stack");
+    stacks.retain(|stack| !is_relative || *stack != BASELINE);
+    // The winner comes last, after a second answer.
+    stacks.shared_sort_by_key(|stack| *stack == OPTIMIZED);
+    let dot = |stack| {
+        let row = held_out.with("stack", stack);
+        let (who, role) = match stack {
+            BASELINE => ("yours", CurveRole::Baseline),
+            OPTIMIZED => ("optimized", CurveRole::Result),
+            _ => ("second answer", CurveRole::Reference),
+        };
+        let name = format!("held-out, {who}: {from}{}", text(&row)?);
+        let intervals = row.intervals("", objective).into_iter();
+        Some(ChartCurve {
+            interval: intervals.map(|ends| ends.map(|end| factor * end)).collect(),
+            ..dots(&name, role, vec![[at, factor * row.values(objective).pop()?]])
+        })
+    };
+    stacks.into_iter().filter_map(dot).collect()
 }
 
 fn subtitle(search: Option<f64>, held_out: Option<f64>, has_winner: bool) -> String {
@@ -123,4 +212,37 @@ fn stairs(name: &str, role: CurveRole, trials: &[f64], values: &[f64], end: f64)
         points.push([*until, *value]);
     }
     ChartCurve { name: name.to_owned(), points, role, ..ChartCurve::default() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_harm_is_named_where_the_leader_falls_back() {
+        let numbers = |columns: &[(&str, [f64; 3])]| Columns {
+            rows: 3,
+            numbers: columns.iter().map(|(name, values)| ((*name).into(), values.into())).collect(),
+            ..Columns::default()
+        };
+        let generations = numbers(&[
+            ("trials", [10.0, 200.0, 430.0]),
+            ("base_client_loss", [0.25; 3]),
+            ("best_client_loss", [0.25, 0.125, 0.1875]),
+        ]);
+        let mut history = numbers(&[("shared_client_loss", [0.25, 0.125, 0.1875])]);
+        let texts = [
+            ("fate", ["replaced", "harmful", "leads"]),
+            ("reason", ["", "does harm in a surge", ""]),
+        ];
+        history.texts =
+            texts.map(|(name, values)| (name.into(), values.map(Into::into).into())).into();
+
+        let (chart, _) = chart(
+            &Objective::error_rate(),
+            [&generations, &history],
+            &Rows::all(&Columns::default()),
+        );
+        assert_eq!(chart.remarks, [([430.0, 75.0], "the leader does harm in a surge".to_owned())]);
+    }
 }

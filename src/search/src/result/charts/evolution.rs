@@ -73,6 +73,7 @@ impl Evolution {
         objectives: &[Objective],
         history: &Columns,
         generations: &Columns,
+        has_ended: bool,
     ) -> Option<Evolution> {
         let shared =
             |objective: &Objective| history.number(&format!("shared_{}", objective.column()));
@@ -117,8 +118,16 @@ impl Evolution {
             }
         }
 
+        // With several objectives, the progress of a search tells of the best in the first. The best
+        // in their sum may still be the baseline.
+        let best = generations.number(&format!("best_{}", objectives[0].column()))?.last();
+        let is_best =
+            |member: &Individual| member.fate == Fate::Kept && member.values.first() == best;
+        let leader = candidates.iter().position(|one| one.fate == Fate::Leads).unwrap_or(0);
+        let is_told = candidates[leader].values.first() == best || (has_ended && leader > 0);
+
         Some(Evolution {
-            leader: candidates.iter().position(|one| one.fate == Fate::Leads).unwrap_or(0),
+            leader: candidates.iter().position(is_best).filter(|_| !is_told).unwrap_or(leader),
             generations: generations.rows.checked_sub(1)?,
             seeds: whole(*generations.number("seeds")?.last()?)?,
             candidates,
@@ -138,7 +147,12 @@ impl Evolution {
         let child = &self.candidates[candidate];
         let inherited = child.parents.first().map_or(&[][..], |at| &self.candidates[*at].changes);
 
-        let new = child.changes.iter().filter(|change| !inherited.contains(change)).cloned();
+        let from_parent = |change: &String| {
+            let old = inherited.iter().find(|old| setting(old) == setting(change));
+            old.map_or_else(|| change.clone(), |old| step_between(old, change))
+        };
+        let new =
+            child.changes.iter().filter(|change| !inherited.contains(change)).map(from_parent);
         let is_gone = |old: &&String| child.changes.iter().all(|own| setting(own) != setting(old));
         new.chain(inherited.iter().filter(is_gone).map(|old| format!("without {old}"))).collect()
     }
@@ -268,6 +282,21 @@ fn setting(change: &str) -> &str {
     change[label..].find(" → ").map_or(change, |arrow| &change[..label + arrow])
 }
 
+/// Two changes of one setting as the step from the first to the second.
+fn step_between(old: &str, new: &str) -> String {
+    let with_baseline = setting(new);
+    let label = new.find(": ").map_or(0, |colon| colon + 2);
+    let known = hms_settings::all()
+        .iter()
+        .map(|row| row.label)
+        .filter(|known| with_baseline[label..].starts_with(known));
+    let end = known.map(|known| label + known.len()).max().unwrap_or(with_baseline.len());
+
+    let value = old[with_baseline.len()..].trim_start_matches(" → ");
+    let value = value.split_once(" (").map_or(value, |(value, _remarks)| value);
+    format!("{} {value}{}", &new[..end], &new[with_baseline.len()..])
+}
+
 /// A curve that leaves and arrives horizontally.
 fn link([left, from]: [f64; 2], [right, to]: [f64; 2]) -> Vec<[f64; 2]> {
     let point = |index: usize| {
@@ -276,4 +305,49 @@ fn link([left, from]: [f64; 2], [right, to]: [f64; 2]) -> Vec<[f64; 2]> {
         [left + way * (right - left), from + smooth * (to - from)]
     };
     (0..=LINK_POINTS).map(point).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn with_several_objectives_the_leader_is_the_candidate_of_the_headline() {
+        let table = |numbers: &[(&str, [f64; 2])], texts: &[(&str, [&str; 2])]| Columns {
+            rows: 2,
+            numbers: numbers.iter().map(|(name, values)| ((*name).into(), values.into())).collect(),
+            texts: texts
+                .iter()
+                .map(|(name, texts)| ((*name).into(), texts.map(Into::into).into()))
+                .collect(),
+            ..Columns::default()
+        };
+        let history = table(
+            &[
+                ("shared_client_loss", [0.211, 0.173]),
+                ("generation", [0.0, 1.0]),
+                ("parent_1", [f64::NAN, 0.0]),
+                ("parent_2", [f64::NAN; 2]),
+                ("kept_until", [1.0; 2]),
+            ],
+            &[
+                ("operator", [""; 2]),
+                ("text", [""; 2]),
+                ("reason", [""; 2]),
+                ("fate", ["leads", "kept"]),
+            ],
+        );
+        let generations = table(&[("best_client_loss", [0.211, 0.173]), ("seeds", [6.0; 2])], &[]);
+        let tree = Evolution::of(&[Objective::error_rate()], &history, &generations, false);
+        assert_eq!(tree.unwrap().leader, 1);
+    }
+
+    #[test]
+    fn a_step_begins_at_the_value_of_the_parent() {
+        let change = |to: &str| format!("Failure detection: heartbeat interval 100 ms → {to}");
+        assert_eq!(
+            step_between(&change("25 ms (except for a → b)"), &change("50 ms")),
+            "Failure detection: heartbeat interval 25 ms → 50 ms"
+        );
+    }
 }

@@ -9,34 +9,37 @@ mod evolution;
 mod mechanisms;
 mod recovery;
 pub(crate) mod rows;
+mod together;
 
 use std::path::Path;
 
 use hms_results::Columns;
-use hms_results::plots::{Chart, ChartCurve, CurveRole};
+use hms_results::plots::{Chart, ChartCurve, CurveRole, YOURS};
 
 pub use self::evolution::{Evolution, Individual, Spread};
-pub use self::recovery::phases;
+pub use self::recovery::{OfFault, Time, phases};
 use self::rows::Rows;
+pub use self::together::{Method, Searched, Together, spread};
 use super::folder::{History, read_recovery};
 use super::verdict_tables::{BASELINE, OPTIMIZED, VALIDATION};
 use crate::goals::objective::Objective;
 pub use crate::rating::fate::Fate;
-use crate::rating::recovery::Faults;
 use crate::storage::no_recommendation::NoRecommendation;
 use crate::storage::tables::{CURVES, GENERATIONS, HISTORY, VERDICT};
 
 /// The name of the chart that only a comparison of algorithms has.
 pub(crate) const WINNERS: &str = "winners";
-const YOURS: &str = "your settings";
 
 /// The charts of a search so far. Their values have the factor of [`Objective::axis`].
 #[derive(Clone, Debug, Default)]
 pub struct Charts {
     /// What the search improves.
     pub objectives: Vec<Objective>,
-    /// For each objective, the best candidate over the trials.
+    /// For each objective, the best candidate over the trials. Its values are percentages of the
+    /// baseline's, unless that has none above 0.
     pub convergence: Vec<Chart>,
+    /// For each objective, whether they are.
+    pub is_relative: Vec<bool>,
     /// Its candidates by generation; `None` in folders of releases up to 0.5.
     pub evolution: Option<Evolution>,
     /// For each recommended change, its text and each objective over its range.
@@ -47,6 +50,10 @@ pub struct Charts {
     pub detection: Option<Chart>,
     /// Their times to restore service.
     pub restoration: Option<Chart>,
+    /// The times to restore service after each named fault.
+    pub restorations: Vec<OfFault>,
+    /// The same for the times to detect.
+    pub detections: Vec<OfFault>,
     pub(super) mechanisms: Vec<mechanisms::Mechanism>,
 }
 
@@ -64,18 +71,22 @@ impl Charts {
         let verdict = verdict?;
         let verdict = Rows::all(&verdict);
         let recovery = read_recovery(folder)?;
-        let distribution = |title: &str, curve| {
-            let chart = recovery::distribution(recovery.as_ref()?, curve)?;
-            Some(Chart { title: title.to_owned(), ..chart })
-        };
-        let convergence = |objective| convergence::chart(objective, &generations, &verdict);
+        let sides = Vec::from_iter(recovery.iter().map(|recovery| (OPTIMIZED, 0, recovery)));
+        let history = read_if_there(folder, HISTORY)?;
+        let convergence =
+            |objective| convergence::chart(objective, [&generations, &history], &verdict);
+        let (convergence, is_relative) = objectives.iter().map(convergence).unzip();
+        let has_ended = verdict.seeds().is_some();
         Ok(Some(Charts {
-            convergence: objectives.iter().map(convergence).collect(),
-            evolution: Evolution::of(&objectives, &read_if_there(folder, HISTORY)?, &generations),
+            convergence,
+            is_relative,
+            evolution: Evolution::of(&objectives, &history, &generations, has_ended),
             curves: curves::charts(&objectives, &Rows::all(&curves?)),
             front: front(&objectives, &verdict),
-            detection: distribution("Time to detect", Faults::detection_curve),
-            restoration: distribution("Time to restore service", Faults::restore_curve),
+            detection: recovery::distribution(&sides, Time::Detect),
+            restoration: recovery::distribution(&sides, Time::Restore),
+            restorations: recovery::by_fault(&sides, Time::Restore),
+            detections: recovery::by_fault(&sides, Time::Detect),
             mechanisms: mechanisms::all(&objectives, &Rows::all(&generations)),
             objectives,
         }))
@@ -89,6 +100,9 @@ impl Charts {
         let mut all = vec![self.convergence.first(), evolution.as_ref(), self.front.as_ref()];
         all.extend(curves.chain(std::iter::repeat(None)).take(CURVES_MAX));
         all.extend([self.detection.as_ref(), self.restoration.as_ref()]);
+        // With one name, the chart of all faults says the same.
+        let faults = self.restorations.iter().filter(|_| self.restorations.len() > 1);
+        all.extend(faults.map(|fault| Some(&fault.chart)).take(FAULTS_MAX));
         names()
             .into_iter()
             .zip(all)
@@ -101,11 +115,15 @@ impl Charts {
 /// The most changes that get a curve.
 pub(crate) const CURVES_MAX: usize = 7;
 
+/// The most named faults that get a file.
+const FAULTS_MAX: usize = 12;
+
 /// The names of all charts that a search can have.
 pub(super) fn names() -> Vec<String> {
     let mut names = Vec::from(["convergence", "evolution", "front"].map(str::to_owned));
     names.extend((1..=CURVES_MAX).map(|number| format!("curve-{number}")));
     names.extend(["detection".to_owned(), "restoration".to_owned()]);
+    names.extend((1..=FAULTS_MAX).map(|number| format!("restoration-{number}")));
     names.extend(mechanisms::NAMES.map(str::to_owned));
     names
 }

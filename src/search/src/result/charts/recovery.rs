@@ -1,27 +1,113 @@
 //! The faults of the held-out seeds, before and after.
 
-use hms_results::plots::{Bars, Chart, ChartCurve};
+use hms_machine::statistics::mean;
+use hms_results::plots::{BASELINE_COLOR, Bars, Chart, ChartCurve};
+use hms_study::units::time_text;
 
 use super::YOURS;
 use crate::rating::recovery::{Faults, Recovery};
 
-pub(super) fn distribution(recovery: &Recovery, of: fn(&Faults) -> Vec<[f64; 2]>) -> Option<Chart> {
-    let sides = [("optimized", of(&recovery.optimized)), (YOURS, of(&recovery.baseline))];
-    let longest = sides.iter().flat_map(|side| &side.1).fold(0.0, |most, point| point[0].max(most));
-    let curves = sides.map(|(name, points)| {
-        let end = [longest, points.last().map_or(0.0, |last| last[1])];
-        let points = [[0.0, 0.0]].into_iter().chain(points).chain([end]);
-        let points = points.map(|[time, share]| [time, 100.0 * share]).collect();
-        ChartCurve { name: name.to_owned(), points, ..ChartCurve::default() }
-    });
+/// Which time of a fault is meant.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Time {
+    /// Until service is restored.
+    #[default]
+    Restore,
+    /// Until it is detected.
+    Detect,
+}
+
+/// The recovery from the faults of one name.
+#[derive(Clone, Debug)]
+pub struct OfFault {
+    /// That name.
+    pub name: String,
+    /// The mean times with the baseline and with the first result, in words.
+    pub means: String,
+    /// Whether that result restores service later.
+    pub is_slower: bool,
+    /// The share of them that are over, up to the longest time.
+    pub chart: Chart,
+}
+
+/// The result of a search or of a method: its name, the place of its color, and its faults.
+pub(super) type Side<'a> = (&'a str, usize, &'a Recovery);
+
+impl Time {
+    /// Its name.
+    pub fn title(self) -> &'static str {
+        match self {
+            Time::Restore => "Time to restore service",
+            Time::Detect => "Time to detect",
+        }
+    }
+
+    fn mean(self, faults: &Faults) -> Option<f64> {
+        mean(faults.0.iter().filter_map(|fault| match self {
+            Time::Restore => Some(fault.phases.iter().sum()),
+            Time::Detect => fault.time_to_detect,
+        }))
+    }
+}
+
+/// The times of all faults, with the baseline of the first side; `None` if none took any time.
+pub(super) fn distribution(sides: &[Side<'_>], time: Time) -> Option<Chart> {
+    let baseline = (YOURS, BASELINE_COLOR, &sides.first()?.2.baseline);
+    let all = sides.iter().map(|(name, color, recovery)| (*name, *color, &recovery.optimized));
+    let mut curves = Vec::new();
+    for (name, color, faults) in all.chain([baseline]).filter(|(.., faults)| !faults.is_empty()) {
+        let points = match time {
+            Time::Restore => faults.restore_curve(),
+            Time::Detect => faults.detection_curve(),
+        };
+        let points =
+            [[0.0, 0.0]].into_iter().chain(points).map(|[time, share]| [time, 100.0 * share]);
+        let (name, color) = (name.to_owned(), Some(color));
+        curves.push(ChartCurve { name, points: points.collect(), color, ..ChartCurve::default() });
+    }
+
+    let times = curves.iter().flat_map(|curve| &curve.points).map(|[time, _]| *time);
+    let longest = times.fold(0.0, f64::max);
+    for curve in &mut curves {
+        curve.points.push([longest, curve.points[curve.points.len() - 1][1]]);
+    }
     (longest > 0.0).then(|| Chart {
+        title: time.title().to_owned(),
         subtitle: "Faults of the held-out seeds. Censored times keep a curve below 100 %"
             .to_owned(),
         across: "time (s)".to_owned(),
         up: "share of the faults (%)".to_owned(),
-        curves: curves.into(),
+        curves,
         ..Chart::default()
     })
+}
+
+/// The same for each name of a fault.
+pub(super) fn by_fault(sides: &[Side<'_>], time: Time) -> Vec<OfFault> {
+    let of_name = |name: String| {
+        let named = Vec::from_iter(sides.iter().map(|(.., recovery)| recovery.of(&name)));
+        let sides =
+            Vec::from_iter(sides.iter().zip(&named).map(|(side, faults)| (side.0, side.1, faults)));
+        let chart = distribution(&sides, time)?;
+
+        let [before, after] =
+            [&named[0].baseline, &named[0].optimized].map(|faults| time.mean(faults));
+        let is_slower = time == Time::Restore && named[0].price(&name).is_some();
+        let remark = if is_slower { ", slower" } else { "" };
+        let means = format!("{} → {}{remark}", time_text(before?), time_text(after?));
+        let chart = Chart {
+            title: format!("{} ({name})", chart.title),
+            subtitle: format!("Mean: {means}. {}", chart.subtitle),
+            ..chart
+        };
+        Some(OfFault { name, means, is_slower, chart })
+    };
+    sides
+        .first()
+        .into_iter()
+        .flat_map(|(.., recovery)| recovery.names())
+        .filter_map(of_name)
+        .collect()
 }
 
 /// Where the time to restore service goes, by named fault; `None` if users noticed no fault.

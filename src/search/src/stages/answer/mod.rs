@@ -37,9 +37,8 @@ use crate::rating::recovery::Recovery;
 
 /// Wasted work that exceeds the error rate by this much looks like a mistake, and gets a note.
 const WASTE_SURPRISING: f64 = 0.25;
-/// The least rise of an error rate, and of a time to restore service in seconds, that is a price.
+/// The least rise of an error rate that is a price.
 const ERRORS_SHOWN: f64 = 0.001;
-const DELAY_SHOWN: f64 = 0.05;
 /// The least price of a cost that is named, as a share of the baseline's loss.
 const PRICE_SHOWN: f64 = 0.005;
 
@@ -392,22 +391,9 @@ impl SearchResult {
 
     /// The scenario's own faults after which service is restored later.
     fn slower_recoveries(&self) -> Vec<String> {
-        let Recovery { baseline, optimized } = &self.recovery;
-        let mut sentences = Vec::new();
-        for (name, _) in
-            baseline.phases().into_iter().filter(|_| self.confirmation.family.is_none())
-        {
-            let times =
-                baseline.mean_time_to_restore(&name).zip(optimized.mean_time_to_restore(&name));
-            if let Some((before, after)) =
-                times.filter(|(before, after)| after - before >= DELAY_SHOWN)
-            {
-                let [before, after] = [before, after].map(time_text);
-                sentences
-                    .push(format!("Mean time to restore service ({name}): {before} → {after}."));
-            }
-        }
-        sentences
+        let names =
+            self.recovery.names().into_iter().filter(|_| self.confirmation.family.is_none());
+        names.filter_map(|name| self.recovery.price_text(&name)).collect()
     }
 
     /// What to know and to do besides the changes: headings, each with its sentences.

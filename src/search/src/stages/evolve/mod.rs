@@ -211,24 +211,18 @@ impl<'a> Search<'a> {
         Ok(search)
     }
 
-    /// Seeds the population: races the rules by hand as a small generation of their own, so that
-    /// the best of them leads early. Returns whether there was any. A warm start skips them, since
-    /// it has beaten them already.
-    pub(crate) fn try_rules(&mut self, trials: &mut Trials<'_>) -> Result<bool, Stopped> {
+    /// The rules by hand, which race as a small generation of their own, so that the best of them
+    /// leads early. A warm start has none, since it has beaten them already.
+    pub(crate) fn rules(&mut self, trials: &Trials<'_>) -> Vec<Changes> {
         let is_genetic = self.strategy.genetic().is_some();
         if !is_genetic || !self.plan.method.has(Part::Starts) || !self.plan.start.is_empty() {
-            return Ok(false);
+            return Vec::new();
         }
 
         let calm = trials.readings(BASELINE, Condition::NoFaults).pop();
         let mut rules = BTreeSet::from(Rule::ALL.map(|rule| rule.changes(self.space, calm)));
         rules.remove(BASELINE);
-        if rules.is_empty() {
-            return Ok(false);
-        }
-
-        self.adopt(trials, &rules.into_iter().collect::<Vec<_>>())?;
-        Ok(true)
+        rules.into_iter().collect()
     }
 
     /// Races valid candidates that come from elsewhere, as a generation of their own.
