@@ -5,7 +5,7 @@
 //! since others may work on the machine as well; of what is waited for (opening, going to an
 //! instant) both are told. Nothing here is asserted: times belong to machines. Words on the command
 //! line choose what is measured: `frames` (or the name of a tab, as in `hms-gui --tab`),
-//! `steps`, `evolution`, `open`, `scrub`. The goals stand behind the figures.
+//! `steps`, `evolution`, `results`, `open`, `scrub`. The goals stand behind the figures.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant as WallInstant};
@@ -55,6 +55,9 @@ fn main() {
     }
     if chosen("frames") || chosen("evolution") {
         evolution();
+    }
+    if chosen("frames") || chosen("results") {
+        results();
     }
     if chosen("open") {
         open();
@@ -170,6 +173,7 @@ fn evolution() {
         column: objective.column().to_owned(),
         factor: objective.axis().0,
         convergence: Default::default(),
+        is_relative: true,
         curves: Vec::new(),
         changes: Vec::new(),
     };
@@ -179,6 +183,7 @@ fn evolution() {
         inputs: None,
         launch: None,
         distributions: Default::default(),
+        faults: Default::default(),
         objectives: vec![charts],
         family: Some(Family::of(tree, vec![objective])),
         planes: Vec::new(),
@@ -192,6 +197,50 @@ fn evolution() {
         app.want(Command::ShowEvolution(true));
         app.view.optimization = Some(Arc::clone(&optimization));
         measure(app, "Evolution", size, Instant::ZERO);
+    }
+}
+
+/// The page Results with 500 searches, of which three methods with five seeds each are ticked.
+fn results() {
+    let parent = tempfile::tempdir().expect("a temporary folder");
+    let model =
+        inputs(include_str!("../../experiments/scenarios/self-healing.toml"), Detail::Changes);
+    let request = hms_search::Request { trials: Some(200), no_stress: true, ..Default::default() };
+    let plan = hms_search::SearchPlan::new(&model, "default", &request).expect("it has genes");
+    let first = parent.path().join("0");
+    let options = hms_lab::evolve::Options { out: Some(first.clone()), ..Default::default() };
+    hms_lab::evolve::scenario::run(&plan, &options, &|_| {}, &|| false).expect("the search ends");
+
+    for number in 1..500 {
+        let copy = parent.path().join(number.to_string());
+        let copied = std::process::Command::new("cp").arg("-rl").args([&first, &copy]).status();
+        assert!(copied.is_ok_and(|status| status.success()));
+        let method = std::fs::read_to_string(first.join("method.json")).expect("a search has it");
+        let method =
+            method.replace("\"population\": 16", &format!("\"population\": {}", 16 + number / 5));
+        hms_inputs::files::replace(&copy.join("method.json"), method.as_bytes())
+            .expect("it is writable");
+    }
+
+    for size in SIZES {
+        let began = WallInstant::now();
+        let mut results = hms_gui::view::results::Results::default();
+        results.take_list(hms_search::listing::list(parent.path()));
+        results.arrange();
+        println!("listing 500 searches: {:.2} s (goal: 1 s)", began.elapsed().as_secs_f64());
+
+        let keys = Vec::from_iter(results.rows[..3].iter().map(|row| row.key.clone()));
+        keys.iter().for_each(|key| results.tick(key, true));
+        for search in results.unread() {
+            let searched = hms_search::charts::Searched::read(&search).expect("it is whole");
+            results.searched.insert(search.folder, searched);
+        }
+        results.arrange();
+
+        let mut app =
+            App::new(Options { results: Some(parent.path().to_owned()), ..Options::default() });
+        (app.view.page, app.view.results) = (Page::Results, results);
+        measure(app, "Results", size, Instant::ZERO);
     }
 }
 
@@ -333,8 +382,7 @@ fn sweep() {
         app.want(Command::Go(Page::Experiments));
         app.view.experiments.measured =
             hms_lab::campaign_charts::sweep_objectives(&snapshot.layout);
-        app.view.experiments.shown =
-            Some(hms_gui::view::experiment::Results::Sweep(Arc::new(snapshot)));
+        app.view.experiments.shown = Some(Arc::new(snapshot));
         app.view.experiments.plot();
         assert_eq!(app.view.experiments.charts.len(), 3);
         println!("opening {} runs: {:.2} s", campaign.run_count(), began.elapsed().as_secs_f64());

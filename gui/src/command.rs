@@ -17,6 +17,7 @@ use crate::view::graph::Selection;
 use crate::view::injection::Injection;
 use crate::view::page::{Page, Tab};
 use crate::view::policy::Template;
+use crate::view::results::Repeat;
 use crate::view::search::Pool;
 
 /// A command. Pages collect commands while a frame is drawn; the app carries them out afterwards.
@@ -60,8 +61,10 @@ pub enum Command {
     OpenFault(Option<FaultOrigin>),
     /// Show the evolution of a search that has ended, or its result.
     ShowEvolution(bool),
-    /// Draw the convergence of the search in this folder behind the shown one, or none.
-    OverlaySearch(Option<PathBuf>),
+    /// Do something on the page Results.
+    Results(ResultsAction),
+    /// Show a chart in the larger view, or close that.
+    Enlarge(Option<Box<hms_results::plots::Chart>>),
     /// Do something with the remedies of the risks.
     Remedies(RemedyAction),
     /// Do something on the page Experiments.
@@ -189,8 +192,8 @@ pub enum Command {
     KeepForSearch,
     /// Write a chart of the shown run.
     ExportPicture(hms_results::plots::Kind, hms_results::plots::Format),
-    /// Write a chart that is on screen.
-    ExportChart(Box<hms_results::plots::Chart>, hms_results::plots::Format),
+    /// Write a chart that is on screen, with a width and a height if these were chosen.
+    ExportChart(Box<hms_results::plots::Chart>, hms_results::plots::Format, Option<[u32; 2]>),
     /// Write bars that are on screen.
     ExportBars(Box<hms_results::plots::Bars>, hms_results::plots::Format),
     /// Write a table of a search or sweep under a name, from its file.
@@ -249,6 +252,28 @@ pub enum PolicyAction {
     Evolve,
 }
 
+/// What a user does with stored searches.
+#[derive(Clone, Debug, PartialEq)]
+pub enum ResultsAction {
+    /// Tick or untick the row with this key.
+    Tick(String, bool),
+    /// Show a search under Optimize.
+    Open {
+        /// Where it is.
+        folder: PathBuf,
+        /// Whether its evolution comes first, and not its result.
+        evolution: bool,
+    },
+    /// Repeat a search with changes.
+    Repeat(Repeat),
+    /// Continue the searches in these folders.
+    Continue(Vec<PathBuf>),
+    /// Run the comparison in this file.
+    Compare(PathBuf),
+    /// Stop the running searches; their trials are kept.
+    Stop,
+}
+
 /// What a user does with an experiment.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ExperimentAction {
@@ -287,8 +312,6 @@ pub enum Kind {
     Results,
     /// The folder into which results are written.
     ResultsParent,
-    /// Another search, to draw behind the shown one.
-    OtherSearch,
     /// Stack files or scripts to compare.
     Compared,
     /// The campaign of a sweep or a search.

@@ -74,7 +74,8 @@ pub fn actions(view: &View) -> Vec<Action> {
         action("Light or dark", keys(CTRL, Key::D), Command::ToggleTheme),
         action("Quit", keys(CTRL, Key::Q), Command::Quit),
     ];
-    let pages = [Page::Start].into_iter().chain(Page::STEPS).chain([Page::Experiments]);
+    let pages =
+        [Page::Start].into_iter().chain(Page::STEPS).chain([Page::Experiments, Page::Results]);
     let digits = [
         Key::Num0,
         Key::Num1,

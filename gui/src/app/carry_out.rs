@@ -142,9 +142,9 @@ impl App {
                 self.show_tab(tab);
             }
             Command::OpenFault(origin) => self.open_fault(origin),
-            Command::OverlaySearch(None) => self.view.other_search = None,
-            Command::OverlaySearch(Some(folder)) => {
-                _ = self.workers.start(move |desk| crate::worker::read_other(desk, &folder))
+            Command::Results(action) => self.act_on_results(action),
+            Command::Enlarge(chart) => {
+                self.view.enlarged = chart.map(|chart| plots::Chart { window: None, ..*chart });
             }
             Command::Remedies(action) => self.act_on_remedies(action),
             Command::Experiment(action) => self.act_on_experiment(action),
@@ -227,9 +227,12 @@ impl App {
             Command::Measure(seeds) => self.measure(seeds),
             Command::Keep => self.keep_run(),
             Command::ExportPicture(kind, format) => self.export_picture(kind, format),
-            Command::ExportChart(chart, format) => {
+            Command::ExportChart(chart, format, size) => {
                 let name = format!("{}.{}", file_name(&chart.title), format.name());
-                let draw = move || plots::draw_chart(&chart, format, plots::Tone::Light);
+                let draw = move || match size {
+                    Some(size) => plots::draw_chart_sized(&chart, format, plots::Tone::Light, size),
+                    None => plots::draw_chart(&chart, format, plots::Tone::Light),
+                };
                 self.ask_where_to_write(&name, Writing::Picture(Box::new(draw)));
             }
             Command::ExportBars(bars, format) => {

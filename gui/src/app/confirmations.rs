@@ -13,7 +13,7 @@ impl App {
         if let Some(live) = &self.view.live {
             losses.push(format!("the run in progress: {}, seed {}", live.scenario, live.seed));
         }
-        if self.view.optimizing.is_some() {
+        if self.view.optimizing.is_some() || self.view.results.running.is_some() {
             losses.push(
                 "the present generation of the search in progress; it can be resumed after the \
                  last complete one"

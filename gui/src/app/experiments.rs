@@ -1,9 +1,11 @@
 //! Starts, opens and saves experiments.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use hms_inputs::InputError;
 use hms_search::Objective;
+use hms_study::campaign::Snapshot;
 
 use super::App;
 use super::files::Writing;
@@ -11,7 +13,7 @@ use super::trials::{MISTAKES, Purpose};
 use crate::command::ExperimentAction;
 use crate::view::campaign::Outline;
 use crate::view::experiment::{
-    CampaignFiles, Compared, Results, Work, median_replicate, name_of, rival_of, run_of,
+    CampaignFiles, Compared, Work, median_replicate, name_of, rival_of, run_of,
 };
 use crate::view::page::{Page, Tab};
 use crate::view::recent::{Recent, remember};
@@ -80,7 +82,7 @@ impl App {
             ExperimentAction::OpenStudy(name) => {
                 let files = CampaignFiles::of_study(name);
                 match files.write(&self.results_folder().join(CAMPAIGNS).join(name)) {
-                    Ok(campaign) => self.open_experiment(&campaign),
+                    Ok(campaign) => self.open(&campaign),
                     Err(why) => self.view.show_error(why),
                 }
             }
@@ -173,25 +175,22 @@ impl App {
         }
     }
 
-    fn show_results(&mut self, results: Results) {
+    fn show_results(&mut self, sweep: Arc<Snapshot>) {
         if self.view.experiments.job.is_none() {
-            self.open_experiment(results.folder());
+            self.open_experiment(&sweep.folder);
         }
-        let title = results.folder().file_name().unwrap_or_default().to_string_lossy().into_owned();
-        if let Some(recent) = Recent::of_path(results.folder(), title, "experiment".to_owned()) {
+        let title = sweep.folder.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        if let Some(recent) = Recent::of_path(&sweep.folder, title, "experiment".to_owned()) {
             remember(&mut self.view.recent, recent);
         }
         let state = &mut self.view.experiments;
-        if let Results::Sweep(sweep) = &results
-            && state.opened.is_some()
-            && state.shown.is_none()
-        {
+        if state.opened.is_some() && state.shown.is_none() {
             if state.outline.parts.is_empty() {
                 state.outline.add_layout(&sweep.layout);
             }
             state.measured = hms_lab::campaign_charts::sweep_objectives(&sweep.layout);
         }
-        state.shown = Some(results);
+        state.shown = Some(sweep);
         state.plot();
     }
 }

@@ -65,7 +65,10 @@ impl App {
         let document = text.parse::<toml_edit::DocumentMut>().ok();
         let lists_algorithms =
             document.as_ref().and_then(|file| file.get("search")?.get("algorithms")).is_some();
-        if FileKind::of(&text) == FileKind::Campaign || lists_algorithms {
+        if lists_algorithms {
+            return self.open_comparison(path);
+        }
+        if FileKind::of(&text) == FileKind::Campaign {
             return self.open_experiment(path);
         }
         if FileKind::of(&text) == FileKind::Evolution {

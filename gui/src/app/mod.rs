@@ -17,6 +17,7 @@ mod playback;
 mod policy;
 mod recent_runs;
 mod reports;
+mod results;
 mod results_folder;
 mod risks;
 mod steps;
@@ -148,8 +149,10 @@ pub struct App {
     /// Runs that were opened from a search or sweep. A click there repeats them, so they are not
     /// listed as recent, and quitting does not warn about them.
     derived: BTreeSet<u64>,
-    /// Whether the user has been only to Export and Experiments since such a run was shown.
+    /// Whether the user has been only to Export, Experiments and Results since such a run was shown.
     has_left_fault: bool,
+    /// Whether the search that is being opened begins with its evolution.
+    opens_evolution: bool,
     /// The text of a stack that was taken from a search. As long as it is not edited, another may
     /// take its place.
     adopted: Option<String>,
@@ -262,6 +265,7 @@ impl App {
             next_run: 1,
             derived: BTreeSet::new(),
             has_left_fault: false,
+            opens_evolution: false,
             adopted: None,
             running: None,
             restoring: None,

@@ -50,7 +50,7 @@ impl App {
             }
             Report::Moment(moment) => self.show_moment(*moment),
             Report::Experiment(job, news) => self.apply_experiment_news(job, news),
-            Report::OtherSearch(other) => self.overlay_search(other),
+            Report::Results(job, found) => self.apply_found(job, found),
             Report::Policy(job, outcome) if view.policy.job == Some(job) => {
                 self.show_policy(outcome)
             }
@@ -134,6 +134,7 @@ impl App {
         self.search_jobs.retain(|known| *known != job);
         view.risks.job.take_if(|known| *known == job);
         view.experiments.job.take_if(|known| *known == job);
+        view.results.running.take_if(|running| running.job == job);
         view.policy.job.take_if(|known| *known == job);
         view.querying.take_if(|known| *known == job);
         view.jobs.retain(|(known, _)| *known != job);

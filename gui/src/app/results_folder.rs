@@ -7,7 +7,7 @@ use hms_results::{ResultsError, SCENARIO, STACK};
 
 use super::App;
 use super::trials::MISTAKES;
-use crate::command::{Command, ExperimentAction, PolicyAction};
+use crate::command::{Command, ExperimentAction, PolicyAction, ResultsAction};
 use crate::view::draft::quoted;
 use crate::worker::{keep, list_results};
 
@@ -17,6 +17,7 @@ pub(super) fn writes_results(command: &Command) -> bool {
         command,
         Command::Optimize
             | Command::OptimizeAgain
+            | Command::Results(ResultsAction::Repeat(_) | ResultsAction::Compare(_))
             | Command::Policy(PolicyAction::Begin(_))
             | Command::Experiment(ExperimentAction::Run | ExperimentAction::OpenStudy(_))
     )
@@ -31,6 +32,7 @@ impl App {
     pub(super) fn list_results(&mut self) {
         let parent = self.results_folder();
         self.workers.start(move |desk| list_results(desk, &parent));
+        self.list_searches();
     }
 
     /// Whether the folder takes new files. If not, the user is offered to choose another.

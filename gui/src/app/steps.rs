@@ -32,13 +32,14 @@ impl App {
         let shows_fault = view.page == Page::Simulate
             && view.shown.is_some_and(|run| self.derived.contains(&run.0));
         self.has_left_fault = (shows_fault || self.has_left_fault)
-            && matches!(page, Page::Export | Page::Experiments);
+            && matches!(page, Page::Export | Page::Experiments | Page::Results);
 
         view.page = page;
-        view.has_model |= page != Page::Start;
+        view.has_model |= !matches!(page, Page::Start | Page::Results);
         view.messages.retain(|message| message.is_error);
         match page {
             Page::Start => self.list_results(),
+            Page::Results => self.list_searches(),
             Page::Experiments => view.experiments.read_scripts(),
             Page::Model | Page::Optimize => {}
             Page::Simulate if returns_to_fault => {}
@@ -190,8 +191,8 @@ impl App {
             let is_known = self.view.search.as_ref().is_some_and(|shown| shown.folder == *folder);
             self.go(Page::Optimize);
             self.view.study.take_if(|study| study.folder != *folder);
-            self.view.other_search = None;
             self.view.shows_evolution &= is_known;
+            self.view.shows_evolution |= std::mem::take(&mut self.opens_evolution);
             if let Some(launch) = &optimization.launch {
                 if !self.view.drafts.is_edited() {
                     self.adopt_inputs(&launch.inputs, Some(launch.baseline.clone()));
@@ -200,12 +201,11 @@ impl App {
                 self.view.start = launch.start.clone();
             }
         }
-        if let Some(recent) = Recent::of_optimization(
-            &optimization,
-            self.view.study.as_ref().map(|study| study.campaign.as_path()),
-        ) {
+        // Results lists it from now on, wherever it is.
+        if let Some(recent) = Recent::of_path(folder, "search".to_owned(), String::new()) {
             remember(&mut self.view.recent, recent);
         }
+        self.follow_search(folder);
         self.view.exported = None;
         self.view.search = Some(Arc::clone(&optimization.search));
         self.view.optimization = Some(optimization);
@@ -270,17 +270,6 @@ impl App {
         let purpose = |shown, behind| Purpose::Fault { shown, behind, position };
         let before = (before, search.baseline().to_owned());
         self.run_derived_pair(after, before, purpose, Tab::OneFault);
-    }
-
-    pub(super) fn overlay_search(&mut self, other: Arc<Optimization>) {
-        let mut shown = self.view.optimization.iter().flat_map(|search| &search.objectives);
-        if shown.any(|charts| other.objectives.iter().any(|known| known.column == charts.column)) {
-            self.view.other_search = Some(other);
-        } else {
-            self.view.show_error(
-                "That search improves something else, so the two cannot share a chart.",
-            );
-        }
     }
 
     pub(super) fn save_winner(&mut self, place: usize) {

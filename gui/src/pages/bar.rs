@@ -28,10 +28,10 @@ pub fn bar_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     };
     let rightwards = Layout::left_to_right(Align::Center);
     left_ui(&mut part(area.with_max_x(steps.left() - 8.0), "left", rightwards), view, commands);
-    if view.page == Page::Start && !view.has_model {
-        return;
+    let has_begun = view.page != Page::Start || view.has_model;
+    if has_begun {
+        steps_ui(&mut part(steps, "steps", rightwards), view, commands);
     }
-    steps_ui(&mut part(steps, "steps", rightwards), view, commands);
     let mut right =
         part(area.with_min_x(steps.right()), "right", Layout::right_to_left(Align::Center));
     if let Some((title, command)) = next_step(view)
@@ -39,13 +39,19 @@ pub fn bar_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     {
         commands.extend(command);
     }
-    let experiments = button("Experiments").selected(view.page == Page::Experiments);
-    if right
-        .add(experiments)
-        .on_hover_text("Vary a value, and compare stacks, scripts or algorithms")
-        .clicked()
-    {
-        commands.push(Command::Go(Page::Experiments));
+    let pages = [
+        (
+            Page::Results,
+            "Find, compare and repeat searches",
+            has_begun || !view.results.rows.is_empty(),
+        ),
+        (Page::Experiments, "Vary a value, and compare stacks or scripts", has_begun),
+    ];
+    for (page, help, _) in pages.into_iter().filter(|(.., is_offered)| *is_offered) {
+        if right.add(button(page.title()).selected(view.page == page)).on_hover_text(help).clicked()
+        {
+            commands.push(Command::Go(page));
+        }
     }
 }
 
@@ -78,6 +84,7 @@ fn subject(view: &View) -> Option<String> {
         return Some(name(&launch.inputs, &launch.baseline));
     }
     if (shows_search && view.shows_campaign())
+        || view.page == Page::Results
         || (view.page == Page::Experiments && view.experiments.opened.is_some())
     {
         return None;
@@ -149,6 +156,16 @@ fn next_step(view: &View) -> Option<(&'static str, Option<Command>)> {
     let is_correct = view.drafts.inputs.is_some();
     Some(match view.page {
         Page::Start => return None,
+        Page::Results => {
+            let together =
+                view.results.together.as_ref().map(|(_, together)| &together.convergence);
+            let chart = view
+                .results
+                .comparison
+                .as_ref()
+                .map_or(together, |comparison| comparison.charts.first());
+            ("Save the figure", chart.map(|chart| Command::Enlarge(Some(Box::new(chart.clone())))))
+        }
         Page::Experiments => {
             ("Export", when(view.experiments.shown.is_some(), Command::Go(Page::Export)))
         }

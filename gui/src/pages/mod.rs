@@ -1,11 +1,13 @@
-//! The start page, the four steps and Experiments. Each is a struct with its own
+//! The start page, the four steps, Experiments and Results. Each is a struct with its own
 //! state, and a method that draws it from the view into the whole window.
 
 pub mod bar;
+mod enlarged;
 mod experiments;
 mod export;
 mod model;
 mod optimize;
+mod results;
 mod risks;
 mod settings;
 mod simulate;
@@ -28,6 +30,8 @@ pub struct Pages {
     simulate: simulate::SimulatePage,
     optimize: optimize::OptimizePage,
     experiments: experiments::ExperimentsPage,
+    results: results::ResultsPage,
+    enlarged: enlarged::Enlarged,
 }
 
 impl Pages {
@@ -43,6 +47,10 @@ impl Pages {
             Page::Optimize => self.optimize.ui(&mut ui, area, view, commands),
             Page::Export => export::ui(&mut ui, area, view, commands),
             Page::Experiments => self.experiments.ui(&mut ui, area, view, commands),
+            Page::Results => self.results.ui(&mut ui, area, view, commands),
+        }
+        if let Some(chart) = &view.enlarged {
+            self.enlarged.ui(ui.ctx(), chart, commands);
         }
     }
 }

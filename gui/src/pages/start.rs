@@ -13,7 +13,7 @@ use crate::theme::{Colors, GAP, MARGIN, RADIUS, Size, bold, regular};
 use crate::view::View;
 use crate::view::draft::Model;
 use crate::view::examples::{EXAMPLES, Example};
-use crate::view::recent::Source;
+use crate::view::recent::{Recent, Source};
 use crate::widgets::card::{button, columns, primary, region};
 use crate::widgets::{graph, keys};
 
@@ -61,10 +61,13 @@ impl StartPage {
                 commands.push(Command::OpenExample(EXAMPLES[place]));
             }
         }
-        if !view.recent.is_empty() {
-            heading(ui, "Recent");
+        let is_listed = |recent: &Recent| matches!(&recent.source, Source::Folder(folder) if view.results.listed.contains_key(folder));
+        let runs =
+            Vec::from_iter(view.recent.iter().enumerate().filter(|(_, recent)| !is_listed(recent)));
+        if !runs.is_empty() {
+            heading(ui, "Recent runs");
         }
-        for (place, recent) in view.recent.iter().enumerate() {
+        for (place, recent) in runs {
             if ui.add(Link::new(format!("{}  ·  {}", recent.title, recent.figures))).clicked() {
                 commands.push(Command::RunAgain(place));
             }

@@ -24,6 +24,7 @@ pub mod player;
 pub mod policy;
 pub mod pyramid;
 pub mod recent;
+pub mod results;
 pub mod risks;
 pub mod run;
 pub mod scenario_form;
@@ -90,8 +91,10 @@ pub struct View {
     pub optimization: Option<Arc<Optimization>>,
     /// Whether Optimize shows the evolution of a search that has ended, in place of its result.
     pub shows_evolution: bool,
-    /// Another search, whose convergence is drawn behind that one.
-    pub other_search: Option<Arc<Optimization>>,
+    /// The page Results.
+    pub results: results::Results,
+    /// The chart in the larger view.
+    pub enlarged: Option<hms_results::plots::Chart>,
     /// The review of the model.
     pub risks: risks::Risks,
     /// The runs of the user's script.
@@ -116,7 +119,7 @@ pub struct View {
     pub player: Player,
     /// Recent runs, newest first, those of earlier starts included.
     pub recent: Vec<Recent>,
-    /// The folders among the results, newest first, whoever has written them.
+    /// The runs and sweeps among the results, newest first, whoever has written them.
     pub folders: Vec<PathBuf>,
     /// The selected incident.
     pub incident: Option<usize>,
@@ -251,7 +254,6 @@ impl View {
     pub fn close_optimization(&mut self) {
         self.optimization = None;
         self.search = None;
-        self.other_search = None;
         self.exported = None;
     }
 

@@ -14,8 +14,10 @@ pub enum Page {
     Optimize,
     /// The last step: the changes as a patch.
     Export,
-    /// Sweeps, and comparisons of algorithms.
+    /// Sweeps.
     Experiments,
+    /// All searches, and the charts of the ticked ones.
+    Results,
 }
 
 impl Page {
@@ -31,6 +33,7 @@ impl Page {
             Page::Optimize => "Optimize",
             Page::Export => "Export",
             Page::Experiments => "Experiments",
+            Page::Results => "Results",
         }
     }
 }

@@ -8,7 +8,6 @@ use hms_inputs::{InputError, Inputs, SideFile, Texts, detail_from_name, detail_n
 use hms_machine::Seed;
 use serde::{Deserialize, Serialize};
 
-use super::optimization::{Line, Optimization};
 use super::run::RunView;
 
 /// A run that can be had again.
@@ -28,7 +27,7 @@ pub struct Recent {
 /// Where a run comes from.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Source {
-    /// A results folder, or the campaign of a search.
+    /// A results folder. The page Results lists those of searches.
     Folder(PathBuf),
     /// Its inputs.
     Inputs {
@@ -88,21 +87,6 @@ impl Recent {
     pub fn of_path(path: &Path, title: String, figures: String) -> Option<Recent> {
         let source = Source::Folder(std::path::absolute(path).ok()?);
         Some(Recent { title, figures, source, configuration: None })
-    }
-
-    /// How to open a search again. One that a `campaign` file states needs that to continue.
-    pub fn of_optimization(optimization: &Optimization, campaign: Option<&Path>) -> Option<Recent> {
-        let first =
-            optimization.outcome.as_ref().and_then(|outcome| outcome.tables.first()?.lines.first());
-        let figures = match (first, optimization.confirmed()) {
-            (Some(Line { name, values: [before, after], .. }), Some(_)) => {
-                format!("{name} {before} to {after}")
-            }
-            (Some(_), None) => "no change recommended".to_owned(),
-            (None, _) => "not finished".to_owned(),
-        };
-        let title = format!("{} optimization", optimization.inputs.as_ref()?.scenario().name);
-        Recent::of_path(campaign.unwrap_or(&optimization.search.folder), title, figures)
     }
 
     fn bytes(&self) -> usize {

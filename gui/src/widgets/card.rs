@@ -78,20 +78,25 @@ pub fn absence(ui: &mut Ui, text: &str) {
 }
 
 /// A checkbox that is filled while it is ticked.
-pub fn tick(ui: &mut Ui, mut is_on: bool, text: &str) -> Response {
+pub fn tick(ui: &mut Ui, is_on: bool, text: &str) -> Response {
+    tick_in(ui, is_on.then_some(Colors::PRIMARY), text)
+}
+
+/// The same in a color; without one, it is not ticked.
+pub fn tick_in(ui: &mut Ui, color: Option<Color32>, text: &str) -> Response {
     let colors = Colors::of(ui);
     let style = Arc::clone(ui.style());
     ui.spacing_mut().icon_spacing = 8.0;
     let visuals = ui.visuals_mut();
     visuals.override_text_color = Some(colors.text);
     let widgets = &mut visuals.widgets;
-    widgets.inactive.bg_stroke.color = if is_on { Colors::PRIMARY } else { colors.quiet };
+    widgets.inactive.bg_stroke.color = color.unwrap_or(colors.quiet);
     for state in [&mut widgets.inactive, &mut widgets.hovered, &mut widgets.active] {
-        state.bg_fill = if is_on { Colors::PRIMARY } else { colors.card };
+        state.bg_fill = color.unwrap_or(colors.card);
         state.fg_stroke = Stroke::new(1.7, Color32::WHITE);
         state.corner_radius = 4.into();
     }
-    let response = ui.checkbox(&mut is_on, text);
+    let response = ui.checkbox(&mut color.is_some(), text);
     ui.set_style(style);
     response
 }

@@ -1,154 +1,256 @@
-//! A chart on screen, drawn with zoom, names of its curves and cursor from the same model as
-//! exported charts.
+//! The one chart of all pages. It gives values under the pointer, zooms, changes its scales, and can be
+//! enlarged and saved.
 
 use std::collections::BTreeSet;
-use std::ops::RangeInclusive;
 
-use egui::{Color32, Painter, Rect, Stroke, StrokeKind, Ui};
-use egui_plot::{Line, LineStyle, Plot, PlotPoints, Points, Span, VLine};
+use egui::{Align2, Color32, PointerButton, Pos2, Stroke, Ui, vec2};
+use hms_machine::format::compact;
 use hms_results::plots::{Chart, ChartCurve};
 
-use super::grid::{with_grid, with_range};
-use super::legend;
-use super::save::save_by_menu;
+use super::card::{region, small};
+use super::scatter::Scatter;
+use super::{curves, legend, save};
 use crate::command::Command;
-use crate::theme;
+use crate::theme::{Colors, Size, regular};
 
-/// How a chart is shown.
-pub struct Shown<'a> {
-    /// Identifies the plot within its panel.
-    pub id: &'a str,
-    /// Height of the plot without the names above it, points.
-    pub height: f32,
-    /// A vertical line at the selected instant.
-    pub cursor: Option<f64>,
-    /// The vertical axis begins at zero.
-    pub from_zero: bool,
-}
-
-/// Draws a chart; returns the position on the horizontal axis that was clicked.
-pub fn chart_ui(
-    ui: &mut Ui,
-    chart: &Chart,
-    shown: &Shown<'_>,
-    commands: &mut Vec<Command>,
-) -> Option<f64> {
-    let colors: Vec<Color32> = chart.color_places().into_iter().map(theme::curve).collect();
-    let name = |(place, curve): (usize, &ChartCurve)| Name {
-        text: curve.name.clone(),
-        color: colors[place],
-        solid: matches!(style(place), LineStyle::Solid),
-    };
-    let names: Vec<Name> = chart.curves.iter().enumerate().map(name).collect();
-    let hidden = if names.len() > 1 { names_ui(ui, shown.id, &names) } else { BTreeSet::new() };
-    let mut plot = Plot::new(shown.id)
-        .height(shown.height)
-        .x_axis_label(chart.across.clone())
-        .y_axis_label(chart.up.clone())
-        .allow_scroll(false)
-        .allow_boxed_zoom(true);
-    if shown.from_zero {
-        plot = plot.include_y(0.0);
-    }
-    // No curve has this colour.
-    let cursor = shown.cursor;
-    let present = ui.visuals().strong_text_color();
-    let plot = with_range(plot, chart.curves.iter().filter(|curve| !hidden.contains(&curve.name)));
-    let response = with_grid(plot).show(ui, |plot| {
-        for (from, until) in &chart.bands {
-            let range: RangeInclusive<f64> = *from..=until.max(*from);
-            plot.span(
-                Span::new("", range)
-                    .fill(theme::FAULT.gamma_multiply(0.2))
-                    .border_color(theme::FAULT.gamma_multiply(0.4))
-                    .label_align(egui::Align2::LEFT_TOP),
-            );
-        }
-        for (place, curve) in
-            chart.curves.iter().enumerate().filter(|(_, curve)| !hidden.contains(&curve.name))
-        {
-            let points: PlotPoints<'_> = curve.points.clone().into();
-            let name = curve.name.clone();
-            let color = colors[place];
-            if curve.dots {
-                plot.points(Points::new(name, points).color(color).radius(3.0));
-            } else {
-                // Curves are already thinned out here, and steps must stay steps.
-                plot.line(
-                    Line::new(name, points)
-                        .color(color)
-                        .style(style(place))
-                        .width(1.8)
-                        .allow_band(false),
-                );
-            }
-        }
-        if let Some(at) = cursor {
-            plot.vline(VLine::new("", at).color(present).width(1.2));
-        }
-    });
-    save_by_menu(ui, &response.response, &chart.title, commands, || chart.clone());
-    let place = response.response.interact_pointer_pos()?;
-    let value = response.transform.value_from_position(place);
-    response.response.clicked().then_some(value.x)
-}
-
-/// Curves beyond the number of colours are dashed, then dotted, so that no two look the same.
-fn style(place: usize) -> LineStyle {
-    match place / theme::CURVES {
-        0 => LineStyle::Solid,
-        1 => LineStyle::dashed_loose(),
-        _ => LineStyle::dotted_dense(),
-    }
-}
-
-/// The name of a curve, with its look.
-pub struct Name {
-    /// The name.
-    pub text: String,
-    /// The colour of the curve.
-    pub color: Color32,
-    /// Whether the curve is a solid line; others are dashed.
-    pub solid: bool,
-}
-
+/// The pointer finds a dot this far away.
+pub const REACH: f32 = 14.0;
+/// The most curves whose values stand at the pointer.
+const VALUES_MAX: usize = 12;
 /// Longer names are cut off: the whole one stands under the pointer.
 const NAME_MAX: usize = 44;
 
-/// The names of the curves, above the plot, where they cover none of them. A click on one hides its
-/// curve, or shows it again; returns the names of those that are hidden. `id` is that of the plot.
-pub fn names_ui(ui: &mut Ui, id: &str, names: &[Name]) -> BTreeSet<String> {
-    let memory = ui.scope_id().with(("hidden curves", id));
-    let mut hidden: BTreeSet<String> = ui.data(|data| data.get_temp(memory)).unwrap_or_default();
-    let mut clicked = None;
-    ui.horizontal_wrapped(|ui| {
-        for name in names {
-            let mark = |painter: &Painter, patch: Rect| {
-                if name.solid {
-                    painter.rect_filled(patch, 2.0, name.color);
-                } else {
-                    painter.rect_stroke(
-                        patch,
-                        2.0,
-                        Stroke::new(2.0, name.color),
-                        StrokeKind::Inside,
-                    );
-                }
-            };
-            let entry =
-                legend::switch(ui, &shortened(&name.text), !hidden.contains(&name.text), mark);
-            if entry.on_hover_text(format!("{}\nClick to hide or show it.", name.text)).clicked() {
-                clicked = Some(name.text.clone());
+/// How a chart is shown.
+#[derive(Clone, Copy)]
+pub struct Shown<'a> {
+    /// Its name for screen readers.
+    pub name: &'a str,
+    /// The text of a value.
+    pub text: &'a dyn Fn(f64) -> String,
+    /// What stands around its axes.
+    pub frame: Frame,
+    /// Whether the pointer shows values. A page may say more of a point instead.
+    pub has_values: bool,
+}
+
+/// What stands around the axes of a chart.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Frame {
+    /// Nothing: names stand beside their curves.
+    Names,
+    /// Nothing, since the page has the legend.
+    Bare,
+    /// A legend, and the title of the horizontal axis.
+    Legend,
+    /// The same in the larger view.
+    Large,
+}
+
+impl<'a> Shown<'a> {
+    /// With names beside its curves, and values at the pointer.
+    pub fn new(name: &'a str, text: &'a dyn Fn(f64) -> String) -> Shown<'a> {
+        Shown { name, text, frame: Frame::Names, has_values: true }
+    }
+}
+
+/// Draws a chart into the rest of `ui`.
+pub fn chart_ui(
+    ui: &mut Ui,
+    chart: &Chart,
+    shown: Shown<'_>,
+    commands: &mut Vec<Command>,
+) -> Scatter {
+    let mut rest = None;
+    let mut area = ui.available_rect_before_wrap();
+    if matches!(shown.frame, Frame::Legend | Frame::Large) {
+        rest = legend_ui(ui, chart);
+        area = ui.available_rect_before_wrap();
+        let (font, color) = (regular(Size::Small), Colors::of(ui).weak);
+        ui.painter().text(
+            area.center_bottom() + vec2(0.0, 3.0),
+            Align2::CENTER_BOTTOM,
+            &chart.across,
+            font,
+            color,
+        );
+        area.max.y -= 14.0;
+    }
+    let chart = rest.as_ref().unwrap_or(chart);
+
+    // Another chart in the same place begins without the zoom of this one.
+    let ui = &mut region(ui, area, &format!("{} {} {}", chart.title, chart.across, chart.up));
+    let scatter = curves::draw(ui, chart, shown.text, shown.frame != Frame::Names);
+    if let Some(pointer) =
+        scatter.response.hover_pos().filter(|_| shown.has_values && chart.map.is_none())
+    {
+        values_ui(ui, chart, &scatter, pointer, shown.text);
+    }
+
+    if shown.frame == Frame::Large {
+        scatter.examine(ui, false);
+        let whole = || save::as_shown(chart.clone(), &scatter, 1.0);
+        save::offer(
+            ui,
+            (&scatter.response, shown.name),
+            None,
+            |ui| scatter.menu_ui(ui),
+            commands,
+            whole,
+        );
+    } else {
+        save::examine(ui, (&scatter, 1.0), shown.name, commands, || chart.clone());
+    }
+    scatter
+}
+
+/// A chart of some height among other things, with a line at the `cursor`. Returns the value on the
+/// horizontal axis that was clicked.
+pub fn series_ui(
+    ui: &mut Ui,
+    chart: &Chart,
+    (height, cursor): (f32, Option<f64>),
+    commands: &mut Vec<Command>,
+) -> Option<f64> {
+    let (_, area) = ui.allocate_space(vec2(ui.available_width(), height + 20.0));
+    let ui = &mut region(ui, area, &chart.title);
+    ui.spacing_mut().item_spacing.y = 2.0;
+    ui.label(small(&chart.up));
+    let scatter = chart_ui(
+        ui,
+        chart,
+        Shown { frame: Frame::Legend, ..Shown::new(&chart.title, &compact) },
+        commands,
+    );
+
+    let across = cursor.map(|at| scatter.position([at, 0.0]).x);
+    if let Some(x) = across.filter(|x| scatter.plot.x_range().contains(*x)) {
+        ui.painter().vline(x, scatter.plot.y_range(), Stroke::new(1.2, Colors::of(ui).text));
+    }
+    let click = scatter.response.interact_pointer_pos();
+    click
+        .filter(|_| scatter.response.clicked_by(PointerButton::Primary))
+        .map(|place| scatter.across_at(place))
+}
+
+/// The values of the nearest dot, or else those of all lines above and below the pointer.
+fn values_ui(
+    ui: &Ui,
+    chart: &Chart,
+    scatter: &Scatter,
+    pointer: Pos2,
+    text: &dyn Fn(f64) -> String,
+) {
+    let all = || chart.curves.iter().zip(curves::colors_of(ui, chart));
+    let measured = all().filter(|(curve, _)| curve.dots || curve.marked);
+    let dots = measured.flat_map(|(curve, color)| {
+        (0..).zip(&curve.points).map(move |(at, point)| (*point, (curve, color, at)))
+    });
+    let is_near = |point: [f64; 2]| scatter.position(point).distance(pointer) <= REACH;
+
+    let mut across = scatter.across_at(pointer);
+    let found: Vec<(&ChartCurve, Color32, usize)> =
+        match scatter.nearest(pointer, dots).filter(|(point, _)| is_near(*point)) {
+            Some((point, dot)) => {
+                across = point[0];
+                vec![dot]
             }
+            None => {
+                let lines = all().filter(|(curve, _)| !curve.dots && !curve.marked);
+                lines
+                    .filter_map(|(curve, color)| Some((curve, color, point_at(curve, across)?)))
+                    .take(VALUES_MAX)
+                    .collect()
+            }
+        };
+    if found.is_empty()
+        || found[0].0.name.is_empty()
+        || !scatter.plot.expand(REACH).contains(pointer)
+    {
+        return;
+    }
+
+    let colors = Colors::of(ui);
+    ui.painter().vline(
+        scatter.position([across, 0.0]).x,
+        scatter.plot.y_range(),
+        Stroke::new(1.0, colors.quiet),
+    );
+    for (curve, color, at) in &found {
+        ui.painter().circle(
+            scatter.position([across, curve.points[*at][1]]),
+            4.5,
+            *color,
+            Stroke::new(1.0, colors.card),
+        );
+    }
+    scatter.response.clone().on_hover_ui_at_pointer(|ui| {
+        let at = if chart.ticks.is_empty() {
+            compact(across)
+        } else {
+            curves::across_text(chart, across)
+        };
+        ui.label(small(format!("{}: {at}", chart.across)));
+        for (curve, color, at) in found {
+            let interval = curve.interval.get(at).filter(|[low, high]| low < high);
+            let interval = interval.map_or_else(String::new, |[low, high]| {
+                format!(" ({} to {})", text(*low), text(*high))
+            });
+            let line =
+                format!("{}: {}{interval}", shortened(&curve.name), text(curve.points[at][1]));
+            legend::entry(ui, &line, legend::patch(color));
+        }
+        for (_, remark) in chart.remarks.iter().filter(|(point, _)| is_near(*point)) {
+            ui.label(remark);
         }
     });
-    if let Some(name) = clicked {
-        if !hidden.remove(&name) {
-            hidden.insert(name);
-        }
-        ui.data_mut(|data| data.insert_temp(memory, hidden.clone()));
+}
+
+/// The position of the point of a line that is nearest to a value across; `None` beyond its ends.
+fn point_at(curve: &ChartCurve, across: f64) -> Option<usize> {
+    let before =
+        curve.points.windows(2).position(|ends| (ends[0][0]..=ends[1][0]).contains(&across))?;
+    let is_later = across > curve.points[before][0].midpoint(curve.points[before + 1][0]);
+    Some(before + usize::from(is_later)).filter(|at| curve.points[*at][1].is_finite())
+}
+
+/// The names of the curves. A click on one hides its curve; returns the chart without those.
+fn legend_ui(ui: &mut Ui, chart: &Chart) -> Option<Chart> {
+    let memory = ui.scope_id().with(("hidden curves", &chart.title));
+    let mut hidden: BTreeSet<String> = ui.data(|data| data.get_temp(memory)).unwrap_or_default();
+    if chart.curves.len() > 1 {
+        let named = chart
+            .curves
+            .iter()
+            .zip(curves::colors_of(ui, chart))
+            .filter(|(curve, _)| !curve.name.is_empty());
+        ui.horizontal_wrapped(|ui| {
+            for (ChartCurve { name, .. }, color) in named {
+                let entry = legend::switch(
+                    ui,
+                    &shortened(name),
+                    !hidden.contains(name),
+                    legend::patch(color),
+                );
+                if entry.on_hover_text(format!("{name}\nClick to hide or show it.")).clicked() {
+                    if !hidden.remove(name) {
+                        hidden.insert(name.clone());
+                    }
+                    ui.data_mut(|data| data.insert_temp(memory, hidden.clone()));
+                }
+            }
+        });
     }
-    hidden
+
+    (!hidden.is_empty()).then(|| {
+        let all = chart.curves.iter().zip(chart.color_places());
+        let rest = all.filter(|(curve, _)| !hidden.contains(&curve.name));
+        Chart {
+            curves: rest
+                .map(|(curve, place)| ChartCurve { color: Some(place), ..curve.clone() })
+                .collect(),
+            ..chart.clone()
+        }
+    })
 }
 
 fn shortened(name: &str) -> String {

@@ -1,70 +1,100 @@
-//! Draws a [`Chart`] of estimates: lines with their bands, dots with their bars, or a heat map. Names
-//! stand beside their curves.
+//! Draws what a [`Chart`] has: lines with their bands, dots with their bars, or a heat map.
 
 use egui::{Align2, Color32, Mesh, Pos2, Rect, Shape, Stroke, Ui, vec2};
-use hms_results::plots::{Chart, ChartCurve, CurveRole, HeatMap};
+use hms_results::plots::{BASELINE_COLOR, Chart, ChartCurve, CurveRole, HeatMap};
 
 use super::scatter::{Axis, Scatter};
 use crate::theme;
 use crate::theme::{Colors, Size, bold, regular};
-use crate::widgets::legend;
 
 /// A name stands this far above or below its point.
 const NAME_OFFSETS: [f32; 8] = [-13.0, 13.0, -28.0, 28.0, -43.0, 43.0, -58.0, 58.0];
+/// A longer remark is broken into lines.
+const REMARK_WIDTH: f32 = 280.0;
 
-/// Draws into the rest of `ui`. `up_text` is the text of a value.
-pub fn draw(ui: &Ui, chart: &Chart, up_text: &dyn Fn(f64) -> String) -> Scatter {
-    let is_of_setting = chart.curves.iter().any(|curve| curve.role == CurveRole::Result);
-    // Single precision drops the noise of a tick such as 3 times 0.1.
-    let across_text = |x: f64| {
-        chart.ticks.get(x as usize).map_or_else(
-            || (x as f32).to_string(),
-            |tick| if is_of_setting { short_tick(tick).to_owned() } else { tick.clone() },
-        )
-    };
-    if let Some(map) = &chart.map {
-        let rows = (Axis::tiles(map.rows.len()), &(|row: f64| map.rows[row as usize].clone()) as _);
-        let scatter = Scatter::draw(ui, (Axis::tiles(chart.ticks.len()), &across_text), rows);
-        draw_heat_map(ui, &scatter, map, up_text);
-        draw_remarks(ui, &scatter, chart);
-        return scatter;
+/// The color at a place of the palette. The first two are those of a result and of your settings.
+pub fn color_at(colors: &Colors, place: usize) -> Color32 {
+    match place % theme::CURVES {
+        0 => colors.accent,
+        BASELINE_COLOR => colors.baseline(),
+        place => theme::curve(place),
     }
-    let [across, up] = axes(chart);
-    let scatter = Scatter::draw(ui, (across, &across_text), (up, up_text));
+}
+
+/// The color of each curve.
+pub fn colors_of(ui: &Ui, chart: &Chart) -> Vec<Color32> {
     let colors = Colors::of(ui);
-    for (from, until) in &chart.bands {
-        let stretch = scatter.position([*from, 0.0]).x..=scatter.position([*until, 0.0]).x;
-        ui.painter().rect_filled(
-            Rect::from_x_y_ranges(stretch, scatter.plot.y_range()),
-            0.0,
-            colors.band,
-        );
-    }
-    let has_several = chart.curves.iter().filter(|curve| curve.role == CurveRole::Data).count() > 1;
-    let color_of = |position: usize| match chart.curves[position].role {
-        CurveRole::Data if position > 0 && has_several => theme::curve(position),
-        CurveRole::Data => colors.accent,
-        CurveRole::Baseline => colors.baseline(),
+    let color = |(curve, place): (&ChartCurve, usize)| match curve.role {
+        CurveRole::Data | CurveRole::Baseline => color_at(colors, place),
         CurveRole::Result => colors.good,
         CurveRole::Reference => colors.weak,
     };
-    for (position, curve) in chart.curves.iter().enumerate() {
-        draw_curve(ui, &scatter, curve, color_of(position));
+    chart.curves.iter().zip(chart.color_places()).map(color).collect()
+}
+
+/// The text of a value on the horizontal axis.
+pub fn across_text(chart: &Chart, at: f64) -> String {
+    let is_of_setting = chart.curves.iter().any(|curve| curve.role == CurveRole::Result);
+    match chart.ticks.get(at.round() as usize) {
+        Some(tick) if is_of_setting => short_tick(tick).to_owned(),
+        Some(tick) => tick.clone(),
+        // Single precision drops the noise of a tick such as 3 times 0.1.
+        None => (at as f32).to_string(),
     }
-    let mut taken: Vec<Rect> =
-        chart.curves.iter().flat_map(|curve| covered(&scatter, curve)).collect();
-    for (position, curve) in chart.curves.iter().enumerate().rev() {
-        if curve.role != CurveRole::Data || (has_several && !chart.curves[0].marked) {
-            taken.extend(draw_name(
-                ui,
-                &scatter,
-                curve,
-                theme::text(ui.visuals(), color_of(position)),
-                &taken,
-            ));
+}
+
+/// Draws into the rest of `ui`. `up_text` is the text of a value. Unless the chart `has_legend`, names
+/// stand beside their curves.
+pub fn draw(
+    ui: &mut Ui,
+    chart: &Chart,
+    up_text: &dyn Fn(f64) -> String,
+    has_legend: bool,
+) -> Scatter {
+    let across_text = |at: f64| across_text(chart, at);
+    if let Some(map) = &chart.map {
+        let rows = (Axis::tiles(map.rows.len()), &(|row: f64| map.rows[row as usize].clone()) as _);
+        let scatter = Scatter::draw(ui, (Axis::tiles(chart.ticks.len()), &across_text), rows);
+        scatter.clip(ui);
+        draw_heat_map(ui, &scatter, map, up_text);
+        draw_remarks(ui, &scatter, chart, Vec::new());
+        return scatter;
+    }
+
+    let [across, up] = axes(chart);
+    let scatter = Scatter::draw(ui, (across, &across_text), (up, up_text));
+    scatter.clip(ui);
+    for (from, until) in &chart.bands {
+        let [from, until] = [*from, *until].map(|at| scatter.position([at, 0.0]).x);
+        let band = Rect::from_x_y_ranges(from..=until.max(from + 1.0), scatter.plot.y_range());
+        ui.painter().rect_filled(band, 0.0, Colors::of(ui).band);
+    }
+
+    let colors = colors_of(ui, chart);
+    let places = chart.color_places();
+    for ((curve, color), place) in chart.curves.iter().zip(&colors).zip(places) {
+        // Curves beyond the number of colours are dashed, so that no two look the same.
+        draw_curve(ui, &scatter, curve, *color, curve.role.is_dashed() || place >= theme::CURVES);
+    }
+
+    let mut taken = Vec::new();
+    if !has_legend {
+        let has_several =
+            chart.curves.iter().filter(|curve| curve.role == CurveRole::Data).count() > 1;
+        taken.extend(chart.curves.iter().flat_map(|curve| covered(&scatter, curve)));
+        for (curve, color) in chart.curves.iter().zip(colors).rev() {
+            if !curve.name.is_empty() && (curve.role != CurveRole::Data || has_several) {
+                taken.extend(draw_name(
+                    ui,
+                    &scatter,
+                    curve,
+                    theme::text(ui.visuals(), color),
+                    &taken,
+                ));
+            }
         }
     }
-    draw_remarks(ui, &scatter, chart);
+    draw_remarks(ui, &scatter, chart, taken);
     scatter
 }
 
@@ -78,31 +108,47 @@ fn covered(scatter: &Scatter, curve: &ChartCurve) -> Vec<Rect> {
     // One box around a slope would also hold the free room beside it.
     let pieces = |ends: &[Pos2]| {
         let [from, until] = [ends[0], ends[1]];
-        let count = ((until - from).abs().min_elem() / 4.0).ceil().max(1.0);
+        let count = ((until - from).abs().min_elem() / 4.0).ceil().clamp(1.0, 200.0);
         let at = move |piece: u32| from.lerp(until, piece as f32 / count);
         (0..count as u32).map(move |piece| Rect::from_two_pos(at(piece), at(piece + 1)))
     };
     line.windows(2).filter(|ends| ends.iter().all(|end| end.is_finite())).flat_map(pieces).collect()
 }
 
-/// Writes beside a point that it rests on fewer runs, or is a lower bound.
-fn draw_remarks(ui: &Ui, scatter: &Scatter, chart: &Chart) {
+/// Writes beside a point what a reader has to know of it, if possible where nothing is `drawn`.
+fn draw_remarks(ui: &Ui, scatter: &Scatter, chart: &Chart, drawn: Vec<Rect>) {
     let color = ui.visuals().text_color();
     let mut taken: Vec<Rect> = Vec::new();
 
     for (point, remark) in &chart.remarks {
-        let at = scatter.position(*point) - egui::vec2(0.0, 7.0);
-        let is_right = at.x > scatter.plot.center().x;
-        let anchor = if is_right { Align2::RIGHT_BOTTOM } else { Align2::LEFT_BOTTOM };
+        let at = scatter.position(*point);
+        let width = REMARK_WIDTH.min(scatter.plot.width() / 2.0);
+        let text = ui.painter().layout(remark.clone(), regular(Size::Small), color, width);
+        let corners =
+            [Align2::LEFT_BOTTOM, Align2::RIGHT_BOTTOM, Align2::LEFT_TOP, Align2::RIGHT_TOP];
+        let places =
+            corners.map(|corner| corner.anchor_size(at - 6.0 * corner.to_sign(), text.size()));
 
-        // A remark without room becomes a star, and the table has it.
-        let text = ui.painter().layout_no_wrap(remark.clone(), regular(Size::Small), color);
-        let place = anchor.anchor_size(at, text.size());
-        if taken.iter().any(|other| other.intersects(place)) {
-            ui.painter().text(at, Align2::CENTER_BOTTOM, "*", regular(Size::Small), color);
-        } else {
-            ui.painter().galley(place.min, text, color);
-            taken.push(place);
+        // A remark without room becomes a star, and the pointer finds its text.
+        let is_clear = |place: &Rect, of: &[Rect]| of.iter().all(|other| !other.intersects(*place));
+        let mut free = places.iter().filter(|place| {
+            scatter.plot.expand(10.0).contains_rect(**place) && is_clear(place, &taken)
+        });
+        match free.clone().find(|place| is_clear(place, &drawn)).or(free.next()).copied() {
+            Some(place) => {
+                ui.painter().rect_filled(place, 3.0, Colors::of(ui).card.gamma_multiply(0.8));
+                ui.painter().galley(place.min, text, color);
+                taken.push(place);
+            }
+            None => {
+                _ = ui.painter().text(
+                    at - vec2(0.0, 5.0),
+                    Align2::CENTER_BOTTOM,
+                    "*",
+                    regular(Size::Small),
+                    color,
+                )
+            }
         }
     }
 }
@@ -115,41 +161,37 @@ fn short_tick(tick: &str) -> &str {
     }
 }
 
-/// The names of measured curves, which can lie too close for names beside them.
-pub fn legend_ui(ui: &mut Ui, chart: &Chart) {
-    if chart.curves.len() > 1 && chart.curves[0].marked {
-        ui.horizontal_wrapped(|ui| {
-            for (position, curve) in chart.curves.iter().enumerate() {
-                let color =
-                    if position == 0 { Colors::of(ui).accent } else { theme::curve(position) };
-                legend::entry(ui, &curve.name, legend::patch(color));
-            }
-        });
-    }
-}
-
 fn axes(chart: &Chart) -> [Axis; 2] {
     let values = |axis: usize| {
-        chart.curves.iter().flat_map(|curve| &curve.points).map(move |point| point[axis])
+        let points = chart.curves.iter().flat_map(|curve| &curve.points);
+        points
+            .filter(|point| point.iter().all(|value| value.is_finite()))
+            .map(move |point| point[axis])
     };
-    let least = values(0).fold(f64::INFINITY, f64::min);
-    let most = values(0).fold(f64::NEG_INFINITY, f64::max);
+    let [least, most] = [f64::min, f64::max].map(|end| values(0).reduce(end).unwrap_or(0.0));
     let across = match chart.ticks.len() {
         0 if chart.is_logarithmic => Axis::logarithmic(values(0)),
-        0 if least < most && chart.curves[0].marked => {
+        0 if least < most
+            && (chart.curves[0].marked || chart.curves[0].dots || least > most / 2.0) =>
+        {
             Axis::between(least - 0.02 * (most - least), most)
         }
-        // With fewer, the ticks would not be whole numbers.
-        0 => Axis::linear(most.max(4.0)),
+        0 => Axis::linear(most),
         count => Axis::positions(count),
     };
+
     let highs = chart.curves.iter().flat_map(|curve| &curve.interval).map(|[_, high]| *high);
-    let up = if chart.curves.iter().all(|curve| curve.role == CurveRole::Data) {
-        Axis::linear(1.1 * values(1).chain(highs).fold(0.0, f64::max))
+    let [lowest, highest] = [f64::min, f64::max].map(|end| values(1).fold(0.0, end));
+    let up = if chart.is_logarithmic_up {
+        Axis::logarithmic(values(1))
+    } else if lowest < 0.0 {
+        Axis::between(1.1 * lowest, 1.1 * highest)
+    } else if chart.curves.iter().all(|curve| curve.role == CurveRole::Data) {
+        Axis::linear(1.05 * highs.fold(highest, f64::max))
     } else {
         Axis::around(values(1), highs)
     };
-    [across, up]
+    [across.of(values(0)), up.of(values(1))]
 }
 
 fn draw_heat_map(ui: &Ui, scatter: &Scatter, map: &HeatMap, text: &dyn Fn(f64) -> String) {
@@ -178,37 +220,52 @@ fn draw_heat_map(ui: &Ui, scatter: &Scatter, map: &HeatMap, text: &dyn Fn(f64) -
     ui.painter().set(below_texts, mesh);
 }
 
-fn draw_curve(ui: &Ui, scatter: &Scatter, curve: &ChartCurve, color: Color32) {
+fn draw_curve(ui: &Ui, scatter: &Scatter, curve: &ChartCurve, color: Color32, is_dashed: bool) {
     let painter = ui.painter();
-    let line = scatter.line(&curve.points);
+    let is_finite = |values: &[f64; 2]| values.iter().all(|value| value.is_finite());
+    let has_bars = curve.dots || !curve.interval_across.is_empty();
+    let bar = |ends: [[f64; 2]; 2]| {
+        painter.line_segment(ends.map(|end| scatter.position(end)), Stroke::new(1.6, color))
+    };
+
     let mut band = Mesh::default();
-    for ([x, _], ends) in curve.points.iter().zip(&curve.interval) {
-        if ends.iter().all(|end| end.is_finite()) {
-            let ends = ends.map(|end| scatter.position([*x, end]));
-            if curve.dots {
-                painter.line_segment(ends, Stroke::new(2.0, color));
-            } else {
-                ends.into_iter()
-                    .for_each(|end| band.colored_vertex(end, color.gamma_multiply(0.14)));
-            }
+    for ([x, _], ends) in
+        curve.points.iter().zip(&curve.interval).filter(|(_, ends)| is_finite(ends))
+    {
+        if has_bars {
+            bar(ends.map(|end| [*x, end]));
+        } else {
+            ends.iter().for_each(|end| {
+                band.colored_vertex(scatter.position([*x, *end]), color.gamma_multiply(0.14))
+            });
         }
     }
     (2..band.vertices.len() as u32).for_each(|last| band.add_triangle(last - 2, last - 1, last));
     painter.add(band);
-    if curve.dots {
-        for dot in line {
-            painter.circle_filled(dot, 5.0, color);
+    for ([_, y], ends) in
+        curve.points.iter().zip(&curve.interval_across).filter(|(_, ends)| is_finite(ends))
+    {
+        bar(ends.map(|end| [end, *y]));
+    }
+
+    let has_room = 8.0 * (curve.points.len() as f32) < scatter.plot.width();
+    for part in curve.points.split(|point| !is_finite(point)) {
+        let mut line = scatter.line(part);
+        if curve.dots || (curve.marked && has_room) || line.len() == 1 {
+            let radius = if curve.dots && has_room { 5.0 } else { 3.5 };
+            painter.extend(line.iter().map(|dot| Shape::circle_filled(*dot, radius, color)));
         }
-    } else if curve.role.is_dashed() {
-        painter.extend(Shape::dashed_line(&line, Stroke::new(1.3, color), 6.0, 4.0));
-    } else {
-        let has_room = 8.0 * (line.len() as f32) < scatter.plot.width();
-        if curve.marked && has_room {
-            for dot in &line {
-                painter.circle_filled(*dot, 3.8, color);
-            }
+
+        // Steps that are smaller than the line is wide would only fray it.
+        line.dedup_by(|point, previous| point.distance(*previous) < 1.5);
+        if curve.dots {
+            continue;
+        } else if is_dashed {
+            line.iter_mut().for_each(|point| *point = scatter.plot.expand(4.0).clamp(*point));
+            painter.extend(Shape::dashed_line(&line, Stroke::new(1.3, color), 6.0, 4.0));
+        } else {
+            painter.line(line, Stroke::new(2.0, color));
         }
-        painter.line(line, Stroke::new(2.2, color));
     }
 }
 

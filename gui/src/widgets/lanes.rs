@@ -9,9 +9,9 @@ use egui::{
 use hms_machine::format::decimals_for;
 use hms_results::plots::Kind;
 
-use super::grid::round_step;
 use super::keys::arrows;
 use super::save::save_menu;
+use super::scatter::round_step;
 use crate::command::Command;
 use crate::theme;
 use crate::view::lanes::{Column, LOOKS, Lane, Look, Mark, Seen, Span};

@@ -1,5 +1,5 @@
-//! Saving a drawing that is on screen: from a menu that opens by the right mouse button, or by
-//! Enter while the drawing has the keyboard.
+//! The menu of a drawing, which enlarges or saves it. It opens by the right mouse button, or by Enter
+//! while the drawing has the keyboard.
 
 use egui::accesskit::Role;
 use egui::{PointerButton, Popup, Response, SetOpenCommand, Ui};
@@ -7,6 +7,7 @@ use hms_results::export;
 use hms_results::plots::{Bars, Chart, Format};
 
 use super::keys::frame;
+use super::scatter::Scatter;
 use crate::command::Command;
 
 /// How a drawing is saved.
@@ -23,9 +24,16 @@ const WAYS: [(&str, Saved); 4] = [
     ("Parquet", Saved::Numbers(export::Format::Parquet)),
 ];
 
-fn menu<T: Copy>(ui: &Ui, response: &Response, what: &str, ways: &[(&str, T)]) -> Option<T> {
+fn menu<T: Copy>(
+    ui: &Ui,
+    response: &Response,
+    what: &str,
+    ways: &[(&str, T)],
+    mut first: impl FnMut(&mut Ui),
+) -> Option<T> {
     let mut wanted = None;
     let mut entries = |ui: &mut Ui| {
+        first(ui);
         for (name, way) in ways {
             if ui.button(format!("Save {what}as {name}…")).clicked() {
                 wanted = Some(*way);
@@ -44,10 +52,10 @@ fn menu<T: Copy>(ui: &Ui, response: &Response, what: &str, ways: &[(&str, T)]) -
 /// A menu with the formats of pictures; returns the one that was chosen. `what` is named in the menu:
 /// `Save the timeline as PNG…`.
 pub fn save_menu(ui: &Ui, response: &Response, what: &str) -> Option<Format> {
-    menu(ui, response, what, &[("SVG", Format::Svg), ("PNG", Format::Png)])
+    menu(ui, response, what, &[("SVG", Format::Svg), ("PNG", Format::Png)], |_| {})
 }
 
-/// Gives a drawing its name, and a menu that saves it or its points. The chart is built only on request.
+/// Gives a drawing its name, and a menu that enlarges or saves it. The chart is built only on request.
 pub fn save_by_menu(
     ui: &Ui,
     response: &Response,
@@ -55,11 +63,61 @@ pub fn save_by_menu(
     commands: &mut Vec<Command>,
     chart: impl FnOnce() -> Chart,
 ) {
+    offer(ui, (response, title), Some(false), |_| {}, commands, chart);
+}
+
+/// The same for a chart on axes, which can also be examined. What is saved has its present zoom and
+/// scales. The values of the chart are `factor` times those on the vertical axis.
+pub fn examine(
+    ui: &mut Ui,
+    (scatter, factor): (&Scatter, f64),
+    title: &str,
+    commands: &mut Vec<Command>,
+    chart: impl FnOnce() -> Chart,
+) {
+    let enlarges = scatter.examine(ui, true);
+    let shown = || as_shown(chart(), scatter, factor);
+    offer(
+        ui,
+        (&scatter.response, title),
+        Some(enlarges),
+        |ui| scatter.menu_ui(ui),
+        commands,
+        shown,
+    );
+}
+
+/// A chart with the zoom and the scales of some axes.
+pub fn as_shown(chart: Chart, scatter: &Scatter, factor: f64) -> Chart {
+    let [across, up] = scatter.axes.each_ref().map(|axis| axis.is_logarithmic() == Some(true));
+    let window = scatter.zoom.window.map(|[across, up]| [across, up.map(|end| factor * end)]);
+    Chart { is_logarithmic: across, is_logarithmic_up: up, window, ..chart }
+}
+
+/// `enlarges` says whether the user has asked for the larger view; `None` if this is that view.
+pub(super) fn offer(
+    ui: &Ui,
+    (response, title): (&Response, &str),
+    mut enlarges: Option<bool>,
+    mut further: impl FnMut(&mut Ui),
+    commands: &mut Vec<Command>,
+    chart: impl FnOnce() -> Chart,
+) {
     response.widget_info(|| egui::WidgetInfo::labeled(Role::Image, true, title));
-    commands.extend(menu(ui, response, "", &WAYS).map(|way| match way {
-        Saved::Picture(format) => Command::ExportChart(Box::new(chart()), format),
-        Saved::Numbers(format) => Command::ExportSheet(Box::new(chart().sheet()), format),
-    }));
+    let way = menu(ui, response, "", &WAYS, |ui| {
+        if let Some(enlarges) = &mut enlarges {
+            *enlarges |= ui.button("Larger view").clicked();
+        }
+        further(ui);
+        ui.separator();
+    });
+    commands.extend(match way {
+        Some(Saved::Picture(format)) => Some(Command::ExportChart(Box::new(chart()), format, None)),
+        Some(Saved::Numbers(format)) => {
+            Some(Command::ExportSheet(Box::new(chart().sheet()), format))
+        }
+        None => (enlarges == Some(true)).then(|| Command::Enlarge(Some(Box::new(chart())))),
+    });
 }
 
 /// The same menu for bars.
@@ -69,7 +127,7 @@ pub fn save_bars_by_menu(
     commands: &mut Vec<Command>,
     bars: impl FnOnce() -> Bars,
 ) {
-    commands.extend(menu(ui, response, "", &WAYS).map(|way| match way {
+    commands.extend(menu(ui, response, "", &WAYS, |_| {}).map(|way| match way {
         Saved::Picture(format) => Command::ExportBars(Box::new(bars()), format),
         Saved::Numbers(format) => Command::ExportSheet(Box::new(bars().sheet()), format),
     }));

@@ -16,7 +16,6 @@ pub fn pick(workers: &mut Workers, kind: Kind) {
         Kind::Scenario => "Open a scenario",
         Kind::Stack => "Open a stack configuration or a script",
         Kind::Campaign => "Open a campaign",
-        Kind::OtherSearch => "Choose the folder of another search",
         Kind::Compared => "Choose stack files or scripts",
         Kind::Results => "Open a results folder",
         Kind::Import | Kind::ImportFolder => "Import traces, manifests or proxy settings",
@@ -36,9 +35,6 @@ pub fn pick(workers: &mut Workers, kind: Kind) {
         Kind::Results => {
             ask(workers, dialog.pick_folder(), move |folder| Command::Open(path(folder)))
         }
-        Kind::OtherSearch => ask(workers, dialog.pick_folder(), move |folder| {
-            Command::OverlaySearch(Some(path(folder)))
-        }),
         Kind::Compared => ask(workers, dialog.pick_files(), move |files| {
             Command::Experiment(ExperimentAction::Compare(paths(files)))
         }),

@@ -1,4 +1,4 @@
-//! Runs and reads sweeps and comparisons of algorithms, as `hms sweep` and `hms evolve` do.
+//! Runs and reads sweeps, as `hms sweep` does.
 
 use std::error::Error;
 use std::path::{Path, PathBuf};
@@ -6,17 +6,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use hms_inputs::input_files::FileKind;
-use hms_inputs::text_files::read_text;
 use hms_inputs::{InputError, Inputs};
-use hms_lab::evolve::{self, scenario};
 use hms_lab::{default_folders, sweep};
-use hms_search::SearchPlan;
 use hms_study::campaign::{self, Campaign, Snapshot, SweepError};
 use hms_study::outcomes::Size;
 
 use super::{Desk, Report};
-use crate::view::experiment::{Results, Work};
+use crate::view::experiment::Work;
 
 /// The user is asked before an experiment with at least this estimate. It is only half an hour,
 /// because the estimate is rough: it comes from short parts of a few runs.
@@ -41,11 +37,11 @@ pub enum News {
     Invalid(InputError),
     /// The campaign in this file begins.
     Began(PathBuf),
-    /// The number of its runs or searches that have ended, and their total; and the seconds that are
+    /// The number of its runs that have ended, and their total; and the seconds that are
     /// left at the pace so far.
     Progress([usize; 2], Option<f64>),
     /// Its folder was read.
-    Read(Results),
+    Read(Arc<Snapshot>),
 }
 
 /// Reports what a folder holds.
@@ -65,17 +61,8 @@ fn seconds_left(started: Instant, ended: usize, missing: usize) -> Option<f64> {
     (ended > 0).then(|| started.elapsed().as_secs_f64() * missing as f64 / ended as f64)
 }
 
-fn results(folder: &Path) -> Result<Results, Box<dyn Error>> {
-    if !hms_search::compare::variants::is_in(folder) {
-        return Ok(Results::Sweep(Arc::new(Snapshot::read(folder)?)));
-    }
-    let charts = hms_search::compare::variants::charts(folder)?
-        .into_iter()
-        .map(|(_, chart)| chart)
-        .collect();
-    let report = read_text(&folder.join(hms_search::REPORT))?;
-    let headline = report.split("\n\n").nth(1).unwrap_or_default().to_owned();
-    Ok(Results::Algorithms { folder: folder.to_owned(), headline, charts })
+fn results(folder: &Path) -> Result<Arc<Snapshot>, Box<dyn Error>> {
+    Ok(Arc::new(Snapshot::read(folder)?))
 }
 
 /// Runs an experiment in a folder within `parent`.
@@ -102,9 +89,6 @@ impl Job<'_> {
     fn run(&self) -> Result<(), Box<dyn Error>> {
         match self.work {
             Work::Rest(stopped) => self.sweep(&stopped.campaign, Some(stopped)),
-            Work::Campaign(file) if FileKind::of(&read_text(file)?) == FileKind::Evolution => {
-                self.compare_algorithms(file)
-            }
             Work::Campaign(file) => self.sweep(&campaign::load(file)?, None),
         }
     }
@@ -198,36 +182,5 @@ impl Job<'_> {
         };
         let options = sweep::Options { out: Some(folder.to_owned()), ..Default::default() };
         sweep::run(campaign, &options, &watch, &|| self.desk.control.stops())
-    }
-
-    fn compare_algorithms(&self, file: &Path) -> Result<(), Box<dyn Error>> {
-        let campaign = hms_search::load(file)?;
-        let compared = campaign
-            .compared
-            .as_ref()
-            .ok_or("This campaign lists no algorithms. Open it again.")?;
-        let plan = SearchPlan::of_campaign(&campaign, true)?;
-        hms_lab::cost::check(plan.scenarios(), usize::MAX, 0)?;
-        let searches = compared.searches() as usize;
-        // Judging the leaders takes about as many trials as finding them.
-        if !self.may_begin(2 * searches * compared.trials as usize, &[plan.inputs()]) {
-            return Ok(());
-        }
-        let folder = scenario::default_folder(&plan, self.parent);
-        let start = if plan.is_in(&folder) { evolve::Start::Resume } else { evolve::Start::Auto };
-        let options = evolve::Options { out: Some(folder.clone()), start, ..Default::default() };
-        let done = AtomicUsize::new(0);
-        let started = Instant::now();
-        let count = || {
-            let done = done.fetch_add(1, Ordering::Relaxed);
-            let left = seconds_left(started, done, searches.saturating_sub(done));
-            tell(self.desk, News::Progress([done, searches], left));
-        };
-        count();
-        scenario::compare_algorithms(&plan, &options, &|_| {}, &count, &|| {
-            self.desk.control.stops()
-        })?;
-        read(self.desk, &folder);
-        Ok(())
     }
 }

@@ -32,7 +32,7 @@ pub fn holds_results(folder: &Path) -> bool {
 /// The start page has room for about so many folders.
 const FOLDERS_MAX: usize = 12;
 
-/// Lists the newest folders of runs, sweeps and searches within `parent`.
+/// Lists the newest folders of runs and sweeps within `parent`.
 pub fn list_results(desk: &Desk, parent: &Path) {
     let entries = fs::read_dir(parent).into_iter().flatten().flatten();
     // `latest` is a link to one of the others.
@@ -43,8 +43,10 @@ pub fn list_results(desk: &Desk, parent: &Path) {
     });
 
     let paths = folders.iter().filter_map(|entry| std::path::absolute(entry.path()).ok());
+    let is_no_search =
+        |path: &PathBuf| matches!(FolderKind::of(path), FolderKind::Run | FolderKind::Sweep);
     desk.report(Report::Folders(
-        paths.filter(|path| holds_results(path)).take(FOLDERS_MAX).collect(),
+        paths.filter(is_no_search).filter(|path| holds_results(path)).take(FOLDERS_MAX).collect(),
     ));
 }
 
@@ -55,8 +57,10 @@ pub fn open(desk: &Desk, id: RunId, path: &Path) {
     } else {
         path
     };
-    if matches!(FolderKind::of(folder), FolderKind::Sweep | FolderKind::Algorithms) {
-        return super::experiment::read(desk, folder);
+    match FolderKind::of(folder) {
+        FolderKind::Sweep => return super::experiment::read(desk, folder),
+        FolderKind::Algorithms => return super::results::read_comparison(desk, folder),
+        FolderKind::Run | FolderKind::Search => {}
     }
     if Search::is_in(folder) {
         return super::optimize::read(desk, folder, None);

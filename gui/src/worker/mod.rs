@@ -8,6 +8,7 @@ mod folder;
 mod metrics;
 mod optimize;
 mod policy;
+mod results;
 mod travel;
 mod trial;
 
@@ -30,8 +31,9 @@ pub use folder::{
     write_table,
 };
 use hms_inputs::InputError;
-pub use optimize::{Task, optimize, plan, read_other};
+pub use optimize::{Task, optimize, plan};
 pub use policy::{FileWatch, PolicyRequest, ScriptMistake, compare_policy};
+pub use results::{Batch, Found, list_searches, read_searches, run_batch};
 pub use travel::{Ask, Branch, Travel, restore};
 pub use trial::{Request, TRAVELS_MAX, check, run};
 
@@ -74,8 +76,8 @@ pub enum Report {
     Moment(Box<Moment>),
     /// This job has news of an experiment.
     Experiment(u64, News),
-    /// A search was read, to be drawn behind the shown one.
-    OtherSearch(Arc<Optimization>),
+    /// This job has found something for the page Results.
+    Results(u64, Found),
     /// This job has run another seed of the user's script, or found a mistake.
     Policy(u64, Result<Arc<PolicyRuns>, ScriptMistake>),
     /// The file of that script may have changed.

@@ -89,20 +89,6 @@ pub(super) fn read(desk: &Desk, folder: &Path, inputs: Option<&Inputs>) {
     }
 }
 
-/// Reads a search to compare the shown one with.
-pub fn read_other(desk: &Desk, folder: &Path) {
-    if !Search::is_in(folder) {
-        return desk.show_error(format!(
-            "{} holds no search. Choose a folder that Optimize has written.",
-            folder.display()
-        ));
-    }
-    match Optimization::read(folder, None) {
-        Ok(other) => desk.report(Report::OtherSearch(Arc::new(other))),
-        Err(error) => desk.show_failure(&*error),
-    }
-}
-
 /// Runs a task to its verdict.
 pub fn optimize(desk: &Desk, task: Task) {
     let progress = Progress { job: desk.job, ..Progress::default() };
@@ -222,6 +208,10 @@ impl Watch<'_> {
                     Phase::Searching { generation, text, .. } => {
                         &format!("Generation {generation}: {text}")
                     }
+                    Phase::Starting(ref rules) => &format!(
+                        "Trying the rules by hand first, such as “{}”…",
+                        rules.iter().flatten().next().map_or("", String::as_str)
+                    ),
                     Phase::Polishing => "Trying single changes of the best candidate…",
                     Phase::Stressing | Phase::Reviewing => {
                         "Looking for faults under which the best candidate is worse…"

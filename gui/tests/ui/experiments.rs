@@ -1,4 +1,4 @@
-//! The page Experiments: its form, sweeps of the command, stopping, and comparisons of algorithms.
+//! The page Experiments: its form, sweeps of the command, stopping, and the studies of the manual.
 
 use std::fs;
 use std::path::Path;
@@ -6,17 +6,15 @@ use std::path::Path;
 use crate::app::Options;
 use crate::command::{Command, Draft};
 use crate::view::experiment::{CampaignFiles, Compared, Design, STUDIES, Varied};
-use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
 use hms_inputs::{Inputs, Paths};
-use hms_lab::campaign_charts::sweep_charts;
+use hms_lab::campaign_charts::{Axes, sweep_charts, sweep_charts_with};
 use hms_machine::Seed;
+use hms_results::plots::BASELINE_COLOR;
 use hms_study::campaign;
 use tempfile::TempDir;
 
-use crate::ui::bench::{
-    Bench, SCENARIO, bench_with, click, folder, new_user, press, settle, until,
-};
+use crate::ui::bench::{Bench, SCENARIO, bench_with, click, folder, new_user, settle, until};
 use crate::ui::dropped::drop_on;
 
 /// The page with the small scenario, and a changed form.
@@ -154,21 +152,48 @@ fn sweeps_of_earlier_releases_open() {
 }
 
 #[test]
-fn algorithms_are_compared_by_their_convergence() {
-    let (_folder, mut bench) = form(|design| {
-        design.repetitions = 2;
-        design.trials = 120;
-    });
-    // Four searches run hundreds of trials, which are quick behind a proxy and with few requests.
-    let light = bench.state().view.drafts.scenario.text.replace("50/s", "5/s");
-    bench.state_mut().want(Command::Edit(Draft::Scenario, light));
-    bench.state_mut().want(Command::Edit(Draft::Stack, "extends = 'haproxy'".to_owned()));
-    settle(&mut bench);
-    press(&mut bench, Role::ComboBox, "What to compare");
-    press(&mut bench, Role::Button, "Search algorithms");
-    press(&mut bench, Role::CheckBox, "nsga2");
+fn your_settings_have_the_colour_of_the_baseline() {
+    let (_folder, mut bench) = form(|design| design.seeds = 2);
     click(&mut bench, "Run");
-    assert_eq!(names_of_curves(&bench), ["guided", "random"]);
+    assert_eq!(names_of_curves(&bench), ["your settings", "haste"]);
+    assert_eq!(bench.state().view.experiments.charts[0].chart.color_places(), [BASELINE_COLOR, 0]);
+}
+
+#[test]
+fn the_study_of_detectors_has_the_chart_of_the_manual_and_answers_its_question() {
+    let (folder, mut bench) = form(|_| {});
+    for label in [STUDIES[2].1, "Run"] {
+        click(&mut bench, label);
+    }
+
+    let axes = Axes {
+        across: Some("suspicion_mean".to_owned()),
+        up: Some("mistake_recurrence".to_owned()),
+        are_logarithmic: [false, true],
+    };
+    let of_manual = sweep_charts_with(&folder.path().join("results/detectors"), &axes).unwrap();
+    let shown = &bench.state().view.experiments.charts[0].chart;
+    assert_eq!(format!("{shown:?}"), format!("{:?}", of_manual[0].1));
+    bench.get_by_label_contains(" times fewer mistakes.");
+}
+
+#[test]
+fn a_sampled_sweep_shows_which_settings_matter() {
+    let (folder, mut bench) = new_user();
+    let lossy =
+        SCENARIO.replace("replicas = 3", "replicas = 3\nerrors = 0.2").replace("50/s", "10/s");
+    fs::write(folder.path().join("small.toml"), lossy).unwrap();
+    let campaign = "version = 1\nname = 'sample'\nscenario = 'small.toml'\nreplicates = 1\n\
+                    objectives = ['error_rate']\nsample = { points = 128 }\n[axes]\n\
+                    'scenario.service.api.errors' = { low = 0.0, high = 0.9 }\n\
+                    'stack.health.pause' = { low = '400ms', high = '600ms' }";
+    fs::write(folder.path().join("sample.toml"), campaign).unwrap();
+    bench.state_mut().want(Command::Open(folder.path().join("sample.toml")));
+    settle(&mut bench);
+    click(&mut bench, "Run");
+
+    assert_plots_as_the_command(&bench, &folder.path().join("results/sample"));
+    bench.get_by_label_contains("of api matters most");
 }
 
 #[test]
@@ -206,6 +231,9 @@ fn a_study_of_the_manual_says_what_it_compares_before_it_runs() {
         let written = CampaignFiles::of_study(name).write(&folder.path().join(name)).unwrap();
         let original = format!("../experiments/campaigns/{name}.toml");
         let first_runs = |file: &Path| {
+            if let Ok(search) = hms_search::load(file) {
+                return vec![search.scenarios[0].inputs.run_id().to_owned()];
+            }
             let configurations = campaign::load(file).unwrap().configurations;
             let runs = configurations.iter().map(|configuration| configuration.inputs().run_id());
             runs.map(str::to_owned).collect::<Vec<_>>()

@@ -3,13 +3,13 @@
 use crate::app::{App, Options};
 use crate::command::Command;
 use crate::view::optimization::Optimization;
-use crate::view::search::Pool;
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
 use hms_search::RESULT_FILE;
 use hms_search::folder::{StoredResult, with_overrides};
 
 use crate::ui::bench::{Bench, click, limit_trials, new_user, press, settle, until, window};
+use crate::ui::results::open;
 
 pub(crate) fn self_healing() -> (tempfile::TempDir, Bench) {
     let (folder, mut bench) = new_user();
@@ -32,12 +32,27 @@ fn the_form_states_the_flags_of_the_command() {
     for name in ["Time to detect", "Supervisor and placement"] {
         press(&mut bench, Role::CheckBox, name);
     }
-    press(&mut bench, Role::ComboBox, "Algorithm");
-    press(&mut bench, Role::Button, "NSGA-II");
+    press(&mut bench, Role::Button, "Algorithm");
+    assert!(bench.query_by_label_contains("spea2").is_none(), "the rare ones stand apart");
+    for entry in ["nsga2", "Operators", "Crossover: usual", "blend"] {
+        let is_it = |node: &egui_kittest::kittest::AccessKitNode<'_>| {
+            node.role() == Role::Button
+                && node.label().is_some_and(|label| label.starts_with(entry))
+        };
+        bench.get_by(is_it).click();
+        settle(&mut bench);
+    }
     let view = &bench.state().view;
     assert!((1..genes).contains(&view.plan.genes.len()), "{:?}", view.refusal);
     let line = view.drafts.evolve_line(&view.request).unwrap();
-    for part in ["hms evolve self-healing ", "error_rate", "time_to_detect", "health", "nsga2"] {
+    for part in [
+        "hms evolve self-healing ",
+        "error_rate",
+        "time_to_detect",
+        "health",
+        "nsga2",
+        "--search crossover=blend",
+    ] {
         assert!(line.contains(part) && !line.contains("supervisor"), "{line}");
     }
 }
@@ -79,7 +94,6 @@ fn a_point_of_the_front_is_confirmed_without_a_change_and_then_run_and_exported(
     assert!(saved.unwrap() == stack);
 
     let search = view.search.as_ref().unwrap();
-    assert!(!search.varying(Pool::All).is_empty(), "settings can be axes");
     let is_green = || Optimization::read(&search.folder, None).unwrap().outcome.unwrap().is_good;
     assert!(is_green());
     let file = search.folder.join(RESULT_FILE);
@@ -102,9 +116,11 @@ fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
 
     let mut bench = window(App::from_saved(Options::default(), Some(&saved)));
     settle(&mut bench);
-    for label in ["Draw a system", "HMS", "self-healing optimization  ·  not finished"] {
+    for label in ["Draw a system", "Results"] {
         click(&mut bench, label);
     }
+    bench.get_by_label("continue");
+    open(&mut bench, "self-healing, guided");
     bench.get_by_label("self-healing  ·  full");
     assert_eq!(bench.state().view.request, request);
     click(&mut bench, "Continue optimization");
@@ -116,7 +132,6 @@ fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
     let episodes = [view.overlaid(), view.run()]
         .map(|run| &run.unwrap().chronicle.episodes[view.incident.unwrap()]);
     assert_eq!(episodes[0].kind, "hang");
-    assert_eq!(view.recent[0].title, "self-healing optimization");
     let shown = episodes.map(|episode| episode.restore_seconds.unwrap());
     let (before, after) = faults.number("time_to_restore").unwrap().split_at(faults.rows / 2);
     assert!(
@@ -143,12 +158,7 @@ fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
     assert_eq!(bench.state().view.shown, Some(shown.id));
 
     click(&mut bench, "Back to the result");
-    bench.state_mut().want(Command::OverlaySearch(Some(search)));
-    settle(&mut bench);
-    let view = &bench.state().view;
-    let shown = view.optimization.as_ref().unwrap();
-    let chart = shown.convergence(&shown.objectives[0], view.other_search.as_deref());
-    assert!(chart.curves.iter().any(|curve| curve.name == "self-healing-evolved"));
+    bench.get_by_label("Time to restore service (the catalog hangs)");
 }
 
 #[test]
@@ -205,4 +215,17 @@ fn the_bar_of_a_search_starts_near_its_beginning_and_never_falls_back() {
     let shares: Vec<f32> = seen.iter().map(|progress| progress.share).collect();
     assert!(shares.is_sorted() && shares[shares.len() - 1] > 0.0, "{shares:?}");
     assert!(seen.iter().all(|progress| progress.done == 0 || progress.expected > 0), "{seen:?}");
+}
+
+#[test]
+fn a_search_shows_its_baseline_and_a_first_candidate_before_its_first_generation() {
+    let (_folder, mut bench) = self_healing();
+    limit_trials(&mut bench, 2_000);
+    bench.get_by_label("Start optimization").click();
+    until(&mut bench, "its first tables", |app| app.view.optimization.is_some());
+
+    let first = bench.state().view.optimization.clone().unwrap();
+    bench.get_by_label_contains("Trying the rules by hand first, such as “");
+    assert_eq!(first.family.as_ref().unwrap().evolution.generations, 0);
+    click(&mut bench, "Stop");
 }

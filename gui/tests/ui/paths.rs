@@ -162,7 +162,9 @@ pub(crate) fn optimize_the_retry_storm(
     click(&mut bench, "Service checkout");
     look(&mut bench, "model");
     click(&mut bench, "HMS");
-    click(&mut bench, &format!("retry-storm optimization  ·  error rate {before} to {after}"));
+    click(&mut bench, "Results");
+    crate::ui::results::open(&mut bench, "retry-storm, guided");
+    bench.get_by_label_contains(&format!("from {before} to {after}"));
     assert_eq!(bench.state().view.drafts.inputs.as_ref().unwrap().run_id(), inputs.run_id());
     bench.get_by_label("What to change");
 

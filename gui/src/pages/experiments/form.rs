@@ -14,7 +14,7 @@ use crate::pages::{outline_ui, progress_bar};
 use crate::theme::{Colors, GAP};
 use crate::view::View;
 use crate::view::draft::{quoted, stack_names};
-use crate::view::experiment::{Compared, DETECTORS, Design, HASTE, Results, Varied};
+use crate::view::experiment::{Compared, DETECTORS, Design, HASTE, Varied};
 use crate::view::optimization::{Plan, rough_time};
 use crate::widgets::card::{button, labeled, primary, region, small, split_top, tick};
 
@@ -42,7 +42,7 @@ pub(super) fn ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut V
             }
             (None, None) => _ = ui.label(view.drafts.first_mistake().unwrap_or_default()),
         });
-        if state.opened.is_none() || matches!(state.shown, Some(Results::Sweep(_))) {
+        if state.opened.is_none() || state.shown.is_some() {
             measure_ui(ui, filter, view, commands);
         }
     });
@@ -120,34 +120,22 @@ fn design_ui(
     view: &View,
     commands: &mut Vec<Command>,
 ) {
-    if !design.has_algorithms() {
-        ui.heading("Vary");
-        let chosen = design.varied.as_ref().map_or("Nothing".to_owned(), title_of);
-        let entries = |typed: &str| {
-            [vec![("Nothing".to_owned(), String::new(), None)], varied_entries(view, typed, Some)]
-                .concat()
-        };
-        if let Some(varied) = menu_ui(ui, "What to vary", &chosen, filter, entries) {
-            design.varied = varied;
-        }
-        design.varied.iter_mut().for_each(|varied| values_ui(ui, "Values", varied));
-        ui.add_space(GAP);
+    ui.heading("Vary");
+    let chosen = design.varied.as_ref().map_or("Nothing".to_owned(), title_of);
+    let entries = |typed: &str| {
+        [vec![("Nothing".to_owned(), String::new(), None)], varied_entries(view, typed, Some)]
+            .concat()
+    };
+    if let Some(varied) = menu_ui(ui, "What to vary", &chosen, filter, entries) {
+        design.varied = varied;
     }
+    design.varied.iter_mut().for_each(|varied| values_ui(ui, "Values", varied));
+    ui.add_space(GAP);
+
     compare_ui(ui, &mut design.compared, filter, view, commands);
     ui.add_space(GAP / 2.0);
-    let numbers = if design.has_algorithms() {
-        vec![
-            ("Searches of each", &mut design.repetitions),
-            ("Trials of a search", &mut design.trials),
-        ]
-    } else {
-        vec![("Seeds", &mut design.seeds)]
-    };
-    for (name, number) in numbers {
-        labeled(ui, name, |ui| {
-            ui.add_sized([90.0, 22.0], DragValue::new(number).range(2..=100_000))
-        });
-    }
+    let seeds = DragValue::new(&mut design.seeds).range(2..=100_000);
+    labeled(ui, "Seeds", |ui| ui.add_sized([90.0, 22.0], seeds));
     if let Err(why) = design.runs() {
         ui.colored_label(Colors::of(ui).bad, why);
     }
@@ -165,7 +153,6 @@ fn compare_ui(
         Compared::Haste => "Your settings against haste".to_owned(),
         Compared::Detectors(_) => "Failure detectors".to_owned(),
         Compared::Stacks(_) => "Stacks and scripts".to_owned(),
-        Compared::Algorithms(_) => "Search algorithms".to_owned(),
         Compared::Values(varied) => title_of(varied),
     };
     let entries = |typed: &str| {
@@ -176,7 +163,6 @@ fn compare_ui(
             kinds.extend([Compared::Haste, Compared::detectors()]);
         }
         kinds.push(Compared::Stacks(vec![OFF.to_owned()]));
-        kinds.push(Compared::Algorithms(["guided", "nsga2", "random"].map(str::to_owned).to_vec()));
         kinds
             .into_iter()
             .map(|kind| (title(&kind), String::new(), kind))
@@ -196,7 +182,6 @@ fn compare_ui(
         }
         Compared::Values(varied) => values_ui(ui, "Compared values", varied),
         Compared::Detectors(names) => ticks_ui(ui, names, &DETECTORS.map(|(name, ..)| name)),
-        Compared::Algorithms(names) => ticks_ui(ui, names, &hms_search::algorithms(1)),
         Compared::Stacks(sources) => {
             ui.weak("Your settings, and:");
             sources.retain(|source| {
@@ -255,10 +240,8 @@ fn ticks_ui(ui: &mut Ui, ticked: &mut Vec<String>, all: &[&str]) {
 /// A sweep measures everything, so this only chooses the charts.
 fn measure_ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut Vec<Command>) {
     let state = &view.experiments;
-    let is_searched =
-        state.opened.is_none() && state.design.as_ref().is_some_and(Design::has_algorithms);
     ui.add_space(GAP);
-    ui.heading(if is_searched { "Improve" } else { "Measure" });
+    ui.heading("Measure");
     let entries = |_: &str| {
         let main = Objective::main();
         let others = DEFINITIONS
@@ -273,9 +256,7 @@ fn measure_ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut Vec<
             })
             .collect()
     };
-    for (position, old) in
-        state.measured.iter().enumerate().take(if is_searched { 1 } else { usize::MAX })
-    {
+    for (position, old) in state.measured.iter().enumerate() {
         if let Some(new) = menu_ui(
             ui,
             &format!("Figure {}", position + 1),
@@ -331,12 +312,11 @@ fn foot_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         if ui.add_enabled(runs.is_some(), Link::new("Save the campaign")).clicked() {
             commands.push(Command::Experiment(Action::Save));
         }
-        if let Some((file, shown)) = state.campaign.as_ref().zip(state.shown.as_ref())
+        if let Some(file) = state.campaign.as_ref().filter(|_| state.shown.is_some())
             && ui.link("Copy the command").clicked()
         {
-            let command = if matches!(shown, Results::Sweep(_)) { "sweep" } else { "evolve" };
             commands.push(Command::Copy(format!(
-                "hms {command} {}",
+                "hms sweep {}",
                 quoted(&std::path::absolute(file).unwrap_or_default())
             )));
         }

@@ -2,7 +2,9 @@
 
 mod form;
 
-use egui::{Align2, CursorIcon, Rect, RichText, ScrollArea, Stroke, Ui, vec2};
+use std::ops::Range;
+
+use egui::{CursorIcon, Rect, RichText, ScrollArea, Stroke, Ui, vec2};
 use egui_extras::Column;
 use hms_lab::campaign_charts::titles;
 use hms_machine::format::{compact, counted};
@@ -18,8 +20,7 @@ use crate::view::View;
 use crate::view::experiment::{Experiments, Plotted, STUDIES, baseline_of, name_of, row_values};
 use crate::view::optimization::rough_time;
 use crate::widgets::card::{button, card, columns, note, primary, region, split_left};
-use crate::widgets::estimates;
-use crate::widgets::save::save_by_menu;
+use crate::widgets::chart::{Frame, Shown, chart_ui};
 use crate::widgets::table::{heading, table};
 
 const FORM_WIDTH: f32 = 290.0;
@@ -96,25 +97,26 @@ impl ExperimentsPage {
         // A third row peeps in, to show that the page scrolls.
         let height = ((ui.available_height() + GAP) / (rows.len() as f32).min(2.15) - GAP).floor();
         ui.spacing_mut().item_spacing.y = GAP;
-        ScrollArea::vertical().auto_shrink(false).show_rows(
-            ui,
-            height,
-            rows.len(),
-            |ui, visible| {
-                for row in visible {
-                    let (_, rect) = ui.allocate_space(vec2(ui.available_width(), height));
-                    let places = if rows[row].len() == 2 { columns(rect) } else { [rect; 2] };
-                    for (column, plotted) in rows[row].iter().enumerate() {
-                        self.chart_ui(
-                            &mut card(ui, places[column], &format!("{row} {column}")),
-                            plotted,
-                            state,
-                            commands,
-                        );
-                    }
+        let count = rows.len();
+        let mut show = |ui: &mut Ui, visible: Range<usize>| {
+            for row in visible {
+                let (_, rect) = ui.allocate_space(vec2(ui.available_width(), height));
+                let places = if rows[row].len() == 2 { columns(rect) } else { [rect; 2] };
+                for (column, plotted) in rows[row].iter().enumerate() {
+                    self.chart_ui(
+                        &mut card(ui, places[column], &format!("{row} {column}")),
+                        plotted,
+                        state,
+                        commands,
+                    );
                 }
-            },
-        );
+            }
+        };
+        if count > 2 {
+            ScrollArea::vertical().auto_shrink(false).show_rows(ui, height, count, show);
+        } else {
+            show(ui, 0..count);
+        }
     }
 
     fn chart_ui(
@@ -141,26 +143,19 @@ impl ExperimentsPage {
                 None => note(ui, long_unit),
             }
         });
-        estimates::legend_ui(ui, chart);
-        let area = ui.available_rect_before_wrap();
-        ui.painter().text(
-            area.center_bottom() + vec2(0.0, 3.0),
-            Align2::CENTER_BOTTOM,
-            &chart.across,
-            regular(Size::Small),
-            Colors::of(ui).weak,
-        );
-        let ui = &region(ui, area.with_max_y(area.bottom() - 14.0), "plot");
         let text = |value: f64| match objective {
             Some(objective) if long_unit.is_empty() => objective.text(value / objective.axis().0),
             _ => compact(value),
         };
         // While a sweep runs, every point rests on fewer runs, which the headline says once.
         let so_far = state.job.map(|_| Chart { remarks: Vec::new(), ..chart.clone() });
-        let scatter = estimates::draw(ui, so_far.as_ref().unwrap_or(chart), &text);
-        save_by_menu(ui, &scatter.response, &format!("{} chart", chart.title), commands, || {
-            chart.clone()
-        });
+        let name = format!("{} chart", chart.title);
+        let shown = Shown {
+            frame: Frame::Legend,
+            has_values: objective.is_none(),
+            ..Shown::new(&name, &text)
+        };
+        let scatter = chart_ui(ui, so_far.as_ref().unwrap_or(chart), shown, commands);
 
         let Some(((sweep, objective), pointer)) =
             state.sweep().zip(objective.as_ref()).zip(scatter.response.hover_pos())
@@ -297,8 +292,7 @@ fn sentence(state: &Experiments) -> String {
         _ if state.job.is_some() && all == 0 => {
             "Checking the campaign, and timing its runs…".to_owned()
         }
-        Some(_) if state.job.is_some() => format!("{done} of {all} runs have ended…"),
-        None if state.job.is_some() => format!("{done} of {all} searches have ended…"),
+        _ if state.job.is_some() => format!("{done} of {all} runs have ended…"),
         Some(sweep) if !sweep.is_complete => format!(
             "Stopped after {} of {} runs. They are kept, so it can continue.",
             sweep.ends.iter().flatten().count(),
@@ -306,6 +300,6 @@ fn sentence(state: &Experiments) -> String {
         ),
         _ if state.shown.is_some() => state.sentence.clone(),
         _ if state.opened.is_some() => "Press Run to start this campaign.".to_owned(),
-        _ => "Vary a value, and compare detectors, stacks, scripts or algorithms.".to_owned(),
+        _ => "Vary a value, and compare detectors, stacks or scripts.".to_owned(),
     }
 }

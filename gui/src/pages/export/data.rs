@@ -41,11 +41,11 @@ pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         for plotted in &view.experiments.charts {
             chart_ui(ui, &plotted.chart.title, commands, || plotted.chart.clone());
         }
-        files_ui(ui, shown.folder(), commands);
+        files_ui(ui, &shown.folder, commands);
     }
     if let Some(search) = &view.optimization {
         title(ui, "The search", "");
-        search_ui(ui, search, view, commands);
+        search_ui(ui, search, commands);
         files_ui(ui, &search.search.folder, commands);
     }
     if let Some(run) = view.run() {
@@ -68,11 +68,9 @@ pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     ui.label(small("A right click on a chart also saves it, or its points."));
 }
 
-fn search_ui(ui: &mut Ui, search: &Optimization, view: &View, commands: &mut Vec<Command>) {
+fn search_ui(ui: &mut Ui, search: &Optimization, commands: &mut Vec<Command>) {
     if let Some(charts) = search.objectives.first() {
-        chart_ui(ui, "Convergence", commands, || {
-            search.convergence(charts, view.other_search.as_deref())
-        });
+        chart_ui(ui, "Convergence", commands, || charts.convergence.clone());
         if let Some(Family { evolution, objectives, .. }) = &search.family {
             let chart = || evolution.chart(&objectives[0], 0, evolution.leader);
             chart_ui(ui, "Evolution", commands, chart);
@@ -106,7 +104,7 @@ fn search_ui(ui: &mut Ui, search: &Optimization, view: &View, commands: &mut Vec
 fn chart_ui(ui: &mut Ui, name: &str, commands: &mut Vec<Command>, chart: impl FnOnce() -> Chart) {
     commands.extend(
         formats_ui(ui, name, PICTURES)
-            .map(|format| Command::ExportChart(Box::new(chart()), format)),
+            .map(|format| Command::ExportChart(Box::new(chart()), format, None)),
     );
 }
 

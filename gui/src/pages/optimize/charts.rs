@@ -6,16 +6,15 @@ use egui::{
     Align2, Color32, CursorIcon, Pos2, Rect, Response, Sense, Stroke, Ui, Vec2, WidgetInfo, pos2,
     vec2,
 };
+use hms_machine::format::compact;
 
 use crate::command::Command;
 use crate::theme::{Colors, Size, bold, regular};
-use crate::view::View;
 use crate::view::optimization::{Click, Dot, ObjectiveCharts, Optimization, Plane, axis, label};
-use crate::view::recent::Source;
-use crate::view::search::{Pool, Search};
+use crate::view::search::Pool;
 use crate::widgets::card::{note, small, title};
-use crate::widgets::estimates;
-use crate::widgets::save::save_by_menu;
+use crate::widgets::chart::{Shown, chart_ui};
+use crate::widgets::save::examine;
 use crate::widgets::scatter::{Axis, Scatter};
 
 /// The pointer finds a point this far away.
@@ -24,50 +23,47 @@ const REACH: f32 = 7.0;
 pub(super) fn convergence_ui(
     ui: &mut Ui,
     optimization: &Optimization,
-    view: &View,
     shown: &mut usize,
     commands: &mut Vec<Command>,
 ) {
     let Some(charts) = optimization.objectives.get(*shown) else { return };
-    let search = &optimization.search;
-    let (_, up_text) = axis(search, &charts.column);
-    let chart = &optimization.convergence(charts, view.other_search.as_deref());
+    let (search, chart) = (&optimization.search, &charts.convergence);
     ui.horizontal(|ui| {
-        ui.heading("Convergence");
+        ui.heading("Convergence").on_hover_text(&chart.subtitle);
         objective_ui(ui, optimization, shown);
         let help = "The candidates by generation, and how the best one came about";
         if optimization.family.is_some() && ui.link("Evolution").on_hover_text(help).clicked() {
             commands.push(Command::ShowEvolution(true));
         }
-        ui.menu_button(small("Overlay"), |ui| overlay_ui(ui, view, commands));
-        note(ui, "by trials; 95 % band");
+        note(
+            ui,
+            if charts.is_relative {
+                "in % of yours on the same seeds, by trials"
+            } else {
+                "by trials"
+            },
+        );
     });
-    let scatter = estimates::draw(ui, chart, &|value| up_text(value / charts.factor));
+
+    let (_, up_text) = axis(search, &charts.column);
+    let text = |value: f64| {
+        if charts.is_relative {
+            format!("{} %", compact(value))
+        } else {
+            up_text(value / charts.factor)
+        }
+    };
+    let scatter = chart_ui(ui, chart, Shown::new("Convergence chart", &text), commands);
+
     let colors = Colors::of(ui);
     for turn in &search.turns {
         let trials = search.trials_after(turn.generation - 1.0);
         let top = pos2(scatter.position([trials, 0.0]).x, scatter.plot.top());
-        ui.painter().vline(top.x, scatter.plot.y_range(), Stroke::new(1.0, colors.line));
-        ui.painter().text(top, Align2::LEFT_TOP, &turn.what, regular(Size::Small), colors.weak);
+        if scatter.plot.x_range().contains(top.x) {
+            ui.painter().vline(top.x, scatter.plot.y_range(), Stroke::new(1.0, colors.line));
+            ui.painter().text(top, Align2::LEFT_TOP, &turn.what, regular(Size::Small), colors.weak);
+        }
     }
-    if optimization.result.is_some()
-        && let Some([.., [trials, leader], [_, winner], _]) =
-            chart.curves.first().map(|best| &best.points[..])
-        && leader != winner
-    {
-        let foot = pos2(scatter.position([*trials, 0.0]).x, scatter.plot.bottom());
-        ui.painter().vline(foot.x, foot.y - 16.0..=foot.y, Stroke::new(1.0, colors.quiet));
-        let text = "last step: the winner after its checks";
-        ui.painter().text(
-            foot - vec2(4.0, 2.0),
-            Align2::RIGHT_BOTTOM,
-            text,
-            regular(Size::Small),
-            colors.weak,
-        );
-    }
-    let response = scatter.response.on_hover_text(&chart.subtitle);
-    save_by_menu(ui, &response, "Convergence chart", commands, || chart.clone());
 }
 
 /// The name of the objective at position `shown`, and a menu of all if there are several.
@@ -82,28 +78,6 @@ pub(super) fn objective_ui(ui: &mut Ui, optimization: &Optimization, shown: &mut
             ui.selectable_value(shown, place, label(&other.column));
         }
     });
-}
-
-fn overlay_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
-    let shown = view.search.as_ref().and_then(|search| std::path::absolute(&search.folder).ok());
-    for recent in &view.recent {
-        if let Source::Folder(folder) = &recent.source
-            && Some(folder) != shown.as_ref()
-            && Search::is_in(folder)
-            && ui
-                .button(folder.file_name().unwrap_or_default().to_string_lossy())
-                .on_hover_text(&recent.figures)
-                .clicked()
-        {
-            commands.push(Command::OverlaySearch(Some(folder.clone())));
-        }
-    }
-    if ui.button("Another search…").clicked() {
-        commands.push(Command::Pick(crate::command::Kind::OtherSearch));
-    }
-    if view.other_search.is_some() && ui.button("None").clicked() {
-        commands.push(Command::OverlaySearch(None));
-    }
 }
 
 /// The curve of the change at position `shown`.
@@ -124,9 +98,8 @@ pub(super) fn curve_ui(
     title(ui, "Why this value", &chart.across);
     ui.label(small("With the other changes made, on the search seeds."));
     let (_, up_text) = axis(&optimization.search, &charts.column);
-    let scatter = estimates::draw(ui, chart, &|value| up_text(value / charts.factor));
-    let response = scatter.response.on_hover_text(format!("{}\n{}", chart.title, chart.subtitle));
-    save_by_menu(ui, &response, "Curve of the change", commands, || chart.clone());
+    let text = |value: f64| up_text(value / charts.factor);
+    chart_ui(ui, chart, Shown::new("Curve of the change", &text), commands);
 }
 
 pub(super) fn front_ui(
@@ -143,8 +116,7 @@ pub(super) fn front_ui(
     let [across, up] =
         [0, 1].map(|axis| Axis::around(marks().map(|at| at[axis]), std::iter::empty()));
     let scatter = Scatter::draw(ui, (across, &across_text), (up, &up_text));
-    let chart = || optimization.front_chart(plane);
-    save_by_menu(ui, &scatter.response, "Pareto front chart", commands, chart);
+    scatter.clip(ui);
     let painter = ui.painter();
     let mut offer = |response: &Response, dot: &Dot| {
         if response.clicked() {
@@ -178,8 +150,11 @@ pub(super) fn front_ui(
         painter.circle_filled(scatter.position(at), 7.0, color);
     }
     if let Some(at) = plane.baseline {
-        mark(ui, &scatter, at, optimization.baseline(), colors.bad);
+        mark(ui, &scatter, at, optimization.baseline(), colors.baseline());
     }
+    examine(ui, (&scatter, 1.0), "Pareto front chart", commands, || {
+        optimization.front_chart(plane)
+    });
 }
 
 /// A dot with its name on the side that has more room.

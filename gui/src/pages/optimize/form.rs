@@ -1,7 +1,7 @@
 //! The side of the page: what the search improves and may change, and the buttons that run it.
 
-use egui::{ComboBox, DragValue, ScrollArea, Ui};
-use hms_search::{Objective, Request, algorithms};
+use egui::{DragValue, ScrollArea, Ui};
+use hms_search::{OFFSPRING, Objective, Request, algorithms};
 use hms_settings::Group;
 
 use crate::command::{Command, Kind};
@@ -10,9 +10,9 @@ use crate::theme::GAP;
 use crate::view::View;
 use crate::view::optimization::{Plan, label};
 use crate::widgets::card::{button, labeled, primary, region, small, split_top, tick};
+use crate::widgets::method::{self, FIELD_WIDTH, OPERATORS};
 use crate::widgets::seed::seed_ui;
 
-const FIELD_WIDTH: f32 = 104.0;
 /// The height of the cost and the buttons below it.
 const FOOT_HEIGHT: f32 = 84.0;
 
@@ -33,7 +33,7 @@ pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         genes_ui(ui, &mut request, &view.plan);
         ui.add_space(GAP / 2.0);
         ui.heading("Search");
-        algorithm_ui(ui, &mut request, objectives);
+        method_ui(ui, &mut request, objectives);
         let trials = request.trials.unwrap_or(view.plan.search_trials);
         request.trials = trials_ui(ui, trials).or(request.trials);
         seed_ui(ui, view.drafts.seed, commands);
@@ -80,7 +80,10 @@ fn objectives_ui(ui: &mut Ui, request: &mut Request, view: &View) -> usize {
             }
             request.objectives =
                 ticked.iter().map(|objective| objective.key().to_owned()).collect();
-            request.algorithm.take_if(|name| !algorithms(ticked.len()).contains(&name.as_str()));
+            let suited = algorithms(ticked.len());
+            if request.algorithm.as_deref().is_some_and(|name| !suited.contains(&name)) {
+                request.set_method(&request.method().with_algorithm(suited[0]));
+            }
         }
     }
     ticked.len()
@@ -109,24 +112,28 @@ fn genes_ui(ui: &mut Ui, request: &mut Request, plan: &Plan) {
     }
 }
 
-fn algorithm_ui(ui: &mut Ui, request: &mut Request, objectives: usize) {
-    let title = |name: &str| match name {
-        "nsga2" => "NSGA-II".to_owned(),
-        "ga" | "spea2" | "cma-es" | "l-shade" => name.to_uppercase(),
-        _ => name.to_owned(),
-    };
-    let names = algorithms(objectives);
-    let chosen = title(request.algorithm.as_deref().unwrap_or(names[0]));
-    labeled(ui, "Algorithm", |ui| {
-        let combo = ComboBox::from_id_salt("algorithm").width(FIELD_WIDTH).selected_text(chosen);
-        let entries = |ui: &mut Ui| {
-            for (place, name) in names.iter().enumerate() {
-                let value = (place > 0).then(|| (*name).to_owned());
-                ui.selectable_value(&mut request.algorithm, value, title(name));
-            }
-        };
-        combo.show_ui(ui, entries).response
+fn method_ui(ui: &mut Ui, request: &mut Request, objectives: usize) {
+    let mut method = request.method();
+    method::algorithm_ui(ui, &mut method, objectives);
+
+    let mut size = method.population.unwrap_or(OFFSPRING as u32);
+    let field = DragValue::new(&mut size).range(4..=10_000);
+    labeled(ui, "Population", |ui| ui.add_sized([FIELD_WIDTH, 22.0], field))
+        .on_hover_text("For guided, the mutants of a generation.");
+    method.population = Some(size).filter(|size| *size as usize != OFFSPRING);
+
+    let mut operators = request.operators.clone();
+    operators.population = None;
+    let is_usual = operators.is_empty();
+    method::menu_ui(ui, "Operators", if is_usual { "usual" } else { "your own" }, |ui| {
+        for (key, name) in OPERATORS {
+            let title = format!("{name}: {}", method::operator_text(&mut method, key));
+            ui.menu_button(title, |ui| method::operator_ui(ui, &mut method, key));
+        }
     });
+    if method != request.method() {
+        request.set_method(&method);
+    }
 }
 
 /// Returns the new value, if it has changed.

@@ -9,6 +9,7 @@ mod tables;
 use egui::{Rect, ScrollArea, Sense, Ui, vec2};
 use hms_machine::format::counted;
 use hms_search::Request;
+use hms_search::charts::Time;
 use hms_settings::Group;
 
 use super::{headline, notice, warn, warn_if_stale};
@@ -27,7 +28,7 @@ const LEFT: f32 = 0.555;
 /// In less width, cards stand below each other.
 const ROW_WIDTH_MIN: f32 = 720.0;
 /// In less height, the cards scroll.
-const HEIGHT_MIN: f32 = 520.0;
+const HEIGHT_MIN: f32 = 540.0;
 
 /// State of the page.
 #[derive(Default)]
@@ -40,8 +41,9 @@ pub(super) struct OptimizePage {
     change: usize,
     /// The title of the table in front.
     tab: &'static str,
-    /// Whether the charts of recovery fill the middle row. Otherwise the first table stands there.
-    has_recovery: bool,
+    /// Whether the phases of recovery are in front, and else which of its times.
+    shows_phases: bool,
+    time: Time,
 }
 
 impl OptimizePage {
@@ -70,11 +72,18 @@ impl OptimizePage {
             {
                 return self.evolution.ui(ui, main, &mut self.objective, view, commands);
             }
-            ScrollArea::vertical().auto_shrink(false).show(&mut region(ui, main, "cards"), |ui| {
+            let mut cards = |ui: &mut Ui| {
                 ui.spacing_mut().item_spacing.y = GAP;
                 let height = main.height().floor().max(HEIGHT_MIN);
                 self.cards_ui(ui, height, optimization, view, commands);
-            });
+            };
+            // Where the page need not scroll, the wheel zooms its charts.
+            let mut page = region(ui, main, "cards");
+            if main.height() < HEIGHT_MIN || main.width() < ROW_WIDTH_MIN {
+                ScrollArea::vertical().auto_shrink(false).show(&mut page, cards);
+            } else {
+                cards(&mut page);
+            }
         } else if let Some(why) = refusal {
             let mut middle = notice(ui, main);
             middle.label(why);
@@ -98,8 +107,8 @@ impl OptimizePage {
                 .as_ref()
                 .map_or(0, |result| result.findings.changes.len().saturating_sub(1)),
         );
-        let last = (0.25 * height).max(tables::height(search, self.change).min(0.4 * height));
-        let first = if search.outcome.is_some() { 0.53 * (height - last) } else { 0.55 * height };
+        let last = (0.25 * height).max(tables::height(search, self.change).min(0.3 * height));
+        let first = if search.outcome.is_some() { 0.49 * (height - last) } else { 0.55 * height };
         let convergence = if let Some(plane) = search.planes.get(self.objective) {
             let (left, right) = pair(ui, first);
             charts::front_ui(&mut card(ui, right, "front"), search, plane, commands);
@@ -114,7 +123,7 @@ impl OptimizePage {
             row(ui, first)
         };
         let mut convergence = card(ui, convergence, "convergence");
-        charts::convergence_ui(&mut convergence, search, view, &mut self.objective, commands);
+        charts::convergence_ui(&mut convergence, search, &mut self.objective, commands);
         let Some(outcome) = &search.outcome else {
             let rest = row(ui, height - first - GAP);
             return self.model_ui(&mut card(ui, rest, "model"), view);
@@ -133,15 +142,17 @@ impl OptimizePage {
         }
         let mut tables = outcome.tables.as_slice();
         // A table in front also gets the room of the recovery, so that its rows are seen together.
-        let covers_recovery =
-            self.has_recovery && tables.iter().any(|table| table.title == self.tab);
+        let has_recovery = recovery::has_any(search);
+        let covers_recovery = has_recovery && tables.iter().any(|table| table.title == self.tab);
         let last = if covers_recovery { height - first - GAP } else { last };
         let middle = height - first - last - 2.0 * GAP;
-        let free = if covers_recovery { None } else { recovery::ui(ui, middle, search, commands) };
-        self.has_recovery = free.is_none();
-        if let Some(free) = free
-            && let Some(table) = tables.split_off_first()
-        {
+        if has_recovery && !covers_recovery {
+            let place = row(ui, middle);
+            let mut shown = (!self.shows_phases).then_some(self.time);
+            recovery::ui(&mut card(ui, place, "recovery"), &mut shown, search, commands);
+            (self.shows_phases, self.time) = (shown.is_none(), shown.unwrap_or_default());
+        } else if !has_recovery && let Some(table) = tables.split_off_first() {
+            let free = row(ui, middle);
             let mut card = card(ui, free, "figures");
             let seeds = search.search.summary.as_ref().map_or(0, |summary| summary.seeds);
             title(

@@ -21,8 +21,7 @@ use crate::view::View;
 use crate::widgets::card::{
     BUTTON_HEIGHT, button, card, note, region, small, split_left, split_top, tick, title,
 };
-use crate::widgets::estimates;
-use crate::widgets::save::save_by_menu;
+use crate::widgets::chart::{Shown, chart_ui};
 
 /// Between two cells.
 const SPACE: f32 = 4.0;
@@ -345,6 +344,5 @@ fn case_ui(ui: &mut Ui, cell: &Cell, commands: &mut Vec<Command>) {
         ..Chart::default()
     };
     title(ui, &example.text, &format!("error rate by seconds, seed {}", example.seed.0));
-    let scatter = estimates::draw(ui, &chart, &|rate| percent(rate / 100.0));
-    save_by_menu(ui, &scatter.response, &chart.title, commands, || chart.clone());
+    chart_ui(ui, &chart, Shown::new(&chart.title, &|rate| percent(rate / 100.0)), commands);
 }

@@ -12,7 +12,7 @@ use crate::view::View;
 use crate::view::live::Live;
 use crate::view::run::RunView;
 use crate::widgets::card::{labeled, small, title};
-use crate::widgets::chart::{Shown, chart_ui, columns_of};
+use crate::widgets::chart::{columns_of, series_ui};
 use crate::widgets::topology::{Picture, topology_ui};
 
 /// Speeds that are offered for runs: simulated seconds per second.
@@ -44,13 +44,8 @@ pub(super) fn live_ui(
             .map(|node| Command::SelectNode(Some(node))),
     );
     let chart = requests(&live.requests, format!("{} seed {}", live.scenario, live.seed));
-    let shown = Shown {
-        id: "live requests",
-        height: below.available_height() - 24.0,
-        cursor: None,
-        from_zero: true,
-    };
-    chart_ui(below, &chart, &shown, commands);
+    let shown = (below.available_height() - 24.0, None);
+    series_ui(below, &chart, shown, commands);
 }
 
 /// How far a run is, with its controls.

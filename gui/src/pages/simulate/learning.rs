@@ -48,6 +48,7 @@ pub(super) fn curve_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut V
     let percent = |rate: f64| format!("{} %", compact(rate));
     let scatter =
         Scatter::draw(ui, (Axis::linear(run.length()), &hms_search::time_text), (up, &percent));
+    scatter.clip(ui);
 
     // A change acts on its first hosts long before it has reached all.
     for (_, change) in tried(run) {
@@ -80,6 +81,7 @@ pub(super) fn curve_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut V
 
     let name = || egui::WidgetInfo::labeled(egui::accesskit::Role::Image, true, "Learning chart");
     scatter.response.widget_info(name);
+    scatter.examine(ui, false);
     let format = save_menu(ui, &scatter.response, "the learning curve ");
     commands.extend(format.map(|format| Command::ExportPicture(Kind::Learning, format)));
 }

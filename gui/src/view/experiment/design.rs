@@ -9,9 +9,6 @@ use crate::view::form::Form;
 /// More values make no readable chart.
 const VALUES_MAX: usize = 200;
 
-/// Two generations of 16 candidates, which a comparison of algorithms asks for.
-const TRIALS_MIN: u32 = 120;
-
 /// The detectors that can be compared: name, `health.mode` and `health.detector`.
 pub const DETECTORS: [(&str, &str, &str); 4] = [
     ("phi accrual", "heartbeat", "phi_normal"),
@@ -45,8 +42,6 @@ pub enum Compared {
     Detectors(Vec<String>),
     /// The model's settings, and these built-in stacks, stack files and scripts.
     Stacks(Vec<String>),
-    /// Searches with these algorithms.
-    Algorithms(Vec<String>),
     /// The values of a second setting.
     Values(Varied),
 }
@@ -60,10 +55,6 @@ pub struct Design {
     pub compared: Compared,
     /// The seeds of each configuration.
     pub seeds: u32,
-    /// The searches of each algorithm.
-    pub repetitions: u32,
-    /// The budget of each search.
-    pub trials: u32,
 }
 
 impl Compared {
@@ -78,21 +69,10 @@ impl Design {
     pub fn first(model: &Inputs, choices: &[Varied]) -> Design {
         let compared =
             if model.stack().health.enabled { Compared::Haste } else { Compared::Nothing };
-        Design {
-            varied: choices.first().cloned(),
-            compared,
-            seeds: 10,
-            repetitions: 5,
-            trials: 200,
-        }
+        Design { varied: choices.first().cloned(), compared, seeds: 10 }
     }
 
-    /// Whether it runs searches, and no sweep.
-    pub fn has_algorithms(&self) -> bool {
-        matches!(self.compared, Compared::Algorithms(_))
-    }
-
-    /// The number of its runs; for algorithms, without those that judge the results.
+    /// The number of its runs.
     ///
     /// # Errors
     /// What is wrong with the form.
@@ -111,15 +91,6 @@ impl Design {
                 return Err("Vary and Compare name the same value. Choose another.".to_owned());
             }
             Compared::Values(second) => second.list()?.len(),
-            Compared::Algorithms(_) if self.trials < TRIALS_MIN => {
-                return Err(format!("A search needs at least {TRIALS_MIN} trials."));
-            }
-            Compared::Algorithms(names) if names.len() < 2 => {
-                return Err("Tick at least two algorithms.".to_owned());
-            }
-            Compared::Algorithms(names) => {
-                return Ok(names.len() * self.repetitions as usize * self.trials as usize);
-            }
         };
         let points =
             self.varied.as_ref().map(Varied::list).transpose()?.map_or(1, |values| values.len());

@@ -1,13 +1,12 @@
 //! The form of an experiment as a campaign, with copies of all that it names.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use hms_inputs::Inputs;
 use hms_inputs::built_in::FILES;
 use hms_inputs::text_files::read_text;
-use hms_search::{Objective, SearchPlan};
+use hms_search::Objective;
 use toml_edit::visit_mut::VisitMut;
 use toml_edit::{Array, ArrayOfTables, DocumentMut, Formatted, InlineTable, Table, table, value};
 
@@ -45,46 +44,33 @@ impl CampaignFiles {
         campaign["name"] = value(&made.name);
         campaign["scenarios"] = value(Array::from_iter([made.add_scenario(model)?]));
         campaign["stack"] = value(STACK);
-        let count = if design.has_algorithms() { 1 } else { measured.len() };
-        campaign["objectives"] =
-            value(Array::from_iter(measured.iter().take(count).map(Objective::column)));
-        if let Compared::Algorithms(names) = &design.compared {
-            let plan = SearchPlan::new(model, "the model", &Default::default())
-                .map_err(|error| error.to_string())?;
-            campaign["genes"] = value(Array::from_iter(BTreeSet::from_iter(
-                plan.genes().iter().map(|gene| gene.setting.name),
-            )));
-            campaign["search"] = table();
-            campaign["search"]["algorithms"] = value(Array::from_iter(names));
-            campaign["search"]["repetitions"] = value(i64::from(design.repetitions));
-            campaign["search"]["population"] = value(16);
-            campaign["search"]["trials"] = value(i64::from(design.trials));
-        } else {
-            campaign["replicates"] = value(i64::from(design.seeds));
-            campaign["axes"] = table();
-            let second =
-                if let Compared::Values(second) = &design.compared { Some(second) } else { None };
-            for varied in design.varied.iter().chain(second) {
-                campaign["axes"][&varied.path] = value(varied.list()?);
-            }
-            campaign["case"] = made.add_variants(&design.compared)?.into();
+        campaign["objectives"] = value(Array::from_iter(measured.iter().map(Objective::column)));
+        campaign["replicates"] = value(i64::from(design.seeds));
+        campaign["axes"] = table();
+        let second =
+            if let Compared::Values(second) = &design.compared { Some(second) } else { None };
+        for varied in design.varied.iter().chain(second) {
+            campaign["axes"][&varied.path] = value(varied.list()?);
         }
+        campaign["case"] = made.add_variants(&design.compared)?.into();
         made.files.push((CAMPAIGN.to_owned(), campaign.to_string()));
         Ok(made)
     }
 
-    /// A built-in campaign, with the scripts that it names beside it.
+    /// A built-in campaign, with the scripts and scenarios that it names beside it.
     pub fn of_study(name: &str) -> CampaignFiles {
-        const SCRIPTS: &str = "../scripts/";
         let path = format!("experiments/campaigns/{name}.toml");
         let campaign = FILES.iter().find(|(known, _)| *known == path).map_or("", |(_, text)| text);
 
-        let scripts = FILES.iter().filter_map(|(path, text)| {
-            let file = path.strip_prefix("experiments/scripts/")?;
-            campaign.contains(&format!("{SCRIPTS}{file}")).then(|| (file.into(), (*text).into()))
-        });
-        let mut files: Vec<(String, String)> = scripts.collect();
-        files.push((CAMPAIGN.to_owned(), campaign.replace(SCRIPTS, "")));
+        let (mut campaign, mut files) = (campaign.to_owned(), Vec::new());
+        for (path, text) in FILES {
+            let named = path.replacen("experiments", "..", 1);
+            if let Some((_, file)) = path.rsplit_once('/').filter(|_| campaign.contains(&named)) {
+                campaign = campaign.replace(&named, file);
+                files.push((file.to_owned(), (*text).to_owned()));
+            }
+        }
+        files.push((CAMPAIGN.to_owned(), campaign));
         CampaignFiles { name: name.to_owned(), files }
     }
 

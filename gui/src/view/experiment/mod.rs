@@ -4,13 +4,14 @@ mod design;
 mod files;
 mod rivals;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use hms_inputs::Inputs;
 use hms_lab::campaign_charts::{SweepChart, titles};
 use hms_results::plots::Chart;
 use hms_search::Objective;
+use hms_search::charts::spread;
 use hms_study::campaign::Snapshot;
 use hms_trial::ObjectiveKind;
 
@@ -20,11 +21,16 @@ pub use self::rivals::{baseline_of, rival_of};
 use super::campaign::Outline;
 
 /// The studies of the manual: the name of the built-in campaign, and its question.
-pub const STUDIES: [(&str, &str); 3] = [
+pub const STUDIES: [(&str, &str); 6] = [
     ("admission", "Does admission control keep the goodput of an overloaded store?"),
     ("balancers", "Which load balancer has the shortest tail of latency?"),
     ("detectors", "What does each second of patience buy a failure detector?"),
+    ("importance", "Which of seven settings decide how many requests fail?"),
+    ("population-size", "Does a small population or a large one search better?"),
+    ("crossovers", "Is it better to exchange whole genes, or to mix their values?"),
 ];
+/// The study whose chart the manual draws with a logarithmic axis.
+const LOGARITHMIC: &str = "balancers";
 
 /// The state of the page.
 #[derive(Default)]
@@ -47,14 +53,14 @@ pub struct Experiments {
     pub measured: Vec<Objective>,
     /// The job of an experiment in progress.
     pub job: Option<u64>,
-    /// Its runs or searches so far, and in all.
+    /// Its runs so far, and in all.
     pub progress: [usize; 2],
     /// The time that the others will take, once some have ended.
     pub seconds_left: Option<f64>,
     /// What waits for the user's consent, with the seconds that it would take.
     pub waiting: Option<(Work, f64)>,
     /// The results so far.
-    pub shown: Option<Results>,
+    pub shown: Option<Arc<Snapshot>>,
     /// Their charts.
     pub charts: Vec<Plotted>,
     /// What the first of these shows.
@@ -70,22 +76,6 @@ pub enum Work {
     Rest(Arc<Snapshot>),
 }
 
-/// What the folder of an experiment holds.
-#[derive(Clone, Debug)]
-pub enum Results {
-    /// A sweep, complete or not.
-    Sweep(Arc<Snapshot>),
-    /// A comparison of algorithms.
-    Algorithms {
-        /// The folder.
-        folder: PathBuf,
-        /// The headline of its report.
-        headline: String,
-        /// Convergence and winners.
-        charts: Vec<Chart>,
-    },
-}
-
 /// A chart of the results.
 pub struct Plotted {
     /// The chart.
@@ -96,20 +86,10 @@ pub struct Plotted {
     pub points: Vec<([f64; 2], usize)>,
 }
 
-impl Results {
-    /// Where they are.
-    pub fn folder(&self) -> &Path {
-        match self {
-            Results::Sweep(sweep) => &sweep.folder,
-            Results::Algorithms { folder, .. } => folder,
-        }
-    }
-}
-
 impl Experiments {
     /// The shown sweep.
     pub fn sweep(&self) -> Option<&Arc<Snapshot>> {
-        if let Some(Results::Sweep(sweep)) = &self.shown { Some(sweep) } else { None }
+        self.shown.as_ref()
     }
 
     /// Lets the form offer what a model has.
@@ -161,37 +141,70 @@ impl Experiments {
     /// Makes charts and sentence of the results.
     pub fn plot(&mut self) {
         self.charts.clear();
-        match &self.shown {
-            Some(Results::Sweep(sweep)) => {
-                for objective in &self.measured {
-                    for SweepChart { chart, points } in
-                        SweepChart::all(objective, &sweep.layout, &sweep.means)
-                    {
-                        self.charts.push(Plotted {
-                            chart,
-                            objective: Some(objective.clone()),
-                            points,
-                        });
-                    }
-                }
-                let found = self.measured.iter().find_map(|objective| {
-                    rivals::sentence(sweep, objective).or_else(|| sentence(sweep, objective))
-                });
-                self.sentence = found.unwrap_or_else(|| {
-                    "No run has measured this. Choose another figure under Measure.".to_owned()
-                });
-            }
-            Some(Results::Algorithms { headline, charts, .. }) => {
-                self.charts.extend(charts.iter().map(|chart| Plotted {
-                    chart: chart.clone(),
+        let Some(sweep) = &self.shown else { return };
+        let (layout, means) = (&sweep.layout, &sweep.means);
+
+        // A failure detector is known by its mistakes against its time, and these span decades.
+        if let [up, across, ..] = &self.measured[..]
+            && up.is_rate()
+        {
+            self.charts.extend(SweepChart::against([across, up], layout, means).into_iter().map(
+                |found| Plotted {
+                    chart: Chart { is_logarithmic_up: true, ..found.chart },
                     objective: None,
                     points: Vec::new(),
-                }));
-                self.sentence.clone_from(headline);
-            }
-            None => {}
+                },
+            ));
         }
+        for objective in &self.measured {
+            for SweepChart { mut chart, points } in SweepChart::all(objective, layout, means) {
+                chart.is_logarithmic_up |=
+                    sweep.campaign.name == LOGARITHMIC && chart.map.is_none();
+                let objective = Some(objective.clone()).filter(|_| layout.design.is_none());
+                self.charts.push(Plotted { chart, objective, points });
+            }
+        }
+
+        let of_sample = self.charts.first().filter(|_| layout.design.is_some());
+        let found = of_sample.and_then(|plotted| importance(&plotted.chart)).or_else(|| {
+            self.measured.iter().find_map(|objective| {
+                let found =
+                    fewer_mistakes(sweep, objective).or_else(|| rivals::sentence(sweep, objective));
+                found.or_else(|| sentence(sweep, objective))
+            })
+        });
+        self.sentence = found.unwrap_or_else(|| {
+            "No run has measured this. Choose another figure under Measure.".to_owned()
+        });
     }
+}
+
+/// The setting of a sample that matters most.
+fn importance(chart: &Chart) -> Option<String> {
+    let [_, share] = *chart.curves.last()?.points.first()?;
+    Some(format!(
+        "{} matters most: without it, {share:.0} % of the variance would vanish.",
+        chart.ticks.first()?
+    ))
+}
+
+/// By which factor a time between mistakes grows with each step along the last axis, if it always does.
+fn fewer_mistakes(sweep: &Snapshot, objective: &Objective) -> Option<String> {
+    let axis = sweep.layout.factors.last().filter(|_| objective.is_rate())?;
+    let (numbers, _) = axis.numbers.as_ref()?;
+    let mean = |place: usize| {
+        let [mean, censored] = row_values(sweep, objective, place, ["mean", "censored"]);
+        Some(mean).filter(|mean| mean.is_finite() && censored != 1.0)
+    };
+
+    let steps = (1..numbers.len()).filter(|place| numbers[*place] > numbers[place - 1]);
+    let factors = Vec::from_iter(steps.filter_map(|place| Some(mean(place)? / mean(place - 1)?)));
+    let [least, _, most] = spread(factors.into_iter()).filter(|[least, ..]| *least >= 1.5)?;
+    let (title, values) =
+        (titles::of_path(&axis.path), format!("{} to {}", axis.labels[0], axis.labels[1]));
+    Some(format!(
+        "{title}: each step, such as from {values}, gives {least:.0} to {most:.0} times fewer mistakes."
+    ))
 }
 
 /// What tells a configuration from the others.

@@ -12,7 +12,7 @@ use std::sync::Arc;
 pub use family::Family;
 use hms_inputs::Inputs;
 use hms_results::plots::{Chart, ChartCurve, CurveRole};
-use hms_search::charts::Charts;
+use hms_search::charts::{Charts, OfFault};
 use hms_search::folder::{self, StoredResult};
 use hms_search::{Launch, Objective, Recovery};
 use hms_trial::ObjectiveKind;
@@ -36,6 +36,8 @@ pub struct Optimization {
     pub launch: Option<Launch>,
     /// The distributions of the times to detect and to restore service.
     pub distributions: [Option<Chart>; 2],
+    /// The times to restore service after each named fault, and those to detect it.
+    pub faults: [Vec<OfFault>; 2],
     /// The charts of each objective.
     pub objectives: Vec<ObjectiveCharts>,
     /// Its candidates by generation; `None` in folders of releases up to 0.5.
@@ -59,6 +61,8 @@ pub struct ObjectiveCharts {
     pub factor: f64,
     /// The best candidate over the trials.
     pub convergence: Chart,
+    /// Whether that is in percent of the baseline.
+    pub is_relative: bool,
     /// The curve of each recommended change, in their order.
     pub curves: Vec<Chart>,
     /// The texts of these changes.
@@ -137,6 +141,10 @@ impl Optimization {
             family: charts.as_ref().and_then(family),
             inputs: inputs.or(launch.as_ref().map(|launch| &launch.inputs)).cloned(),
             launch: launch.filter(|_| !is_campaign),
+            faults: charts
+                .as_ref()
+                .map(|charts| [charts.restorations.clone(), charts.detections.clone()])
+                .unwrap_or_default(),
             distributions: charts
                 .map(|charts| [charts.detection, charts.restoration])
                 .unwrap_or_default(),
@@ -191,36 +199,6 @@ impl Optimization {
         }
     }
 
-    /// The convergence of an objective, with that of another search if it has the same one.
-    pub fn convergence(&self, charts: &ObjectiveCharts, other: Option<&Optimization>) -> Chart {
-        let mut chart = charts.convergence.clone();
-        let Some(other) = other else { return chart };
-        let Some(same) = other.objectives.iter().find(|known| known.column == charts.column) else {
-            return chart;
-        };
-        let is_line = |curve: &ChartCurve| curve.role == CurveRole::Data && !curve.dots;
-        let Some(mut curve) = same.convergence.curves.iter().find(|curve| is_line(curve)).cloned()
-        else {
-            return chart;
-        };
-        let is_paired = self
-            .inputs
-            .as_ref()
-            .zip(other.inputs.as_ref())
-            .is_some_and(|(first, second)| first.run_id() == second.run_id());
-        let folder = other.search.folder.file_name().unwrap_or_default().to_string_lossy();
-        curve.name = if is_paired {
-            folder.into_owned()
-        } else {
-            format!("{folder} (other seeds or model)")
-        };
-        curve.points.iter_mut().for_each(|[_, value]| *value *= charts.factor / same.factor);
-        curve.interval.clear();
-        // After a curve of each role, so that it has none of their colors.
-        chart.curves.insert(chart.curves.len().min(3), curve);
-        chart
-    }
-
     /// The faults of the held-out seeds before and after, if changes are recommended.
     pub fn recovery(&self) -> Option<&Recovery> {
         self.confirmed()?.recovery.as_ref()
@@ -232,6 +210,7 @@ fn by_objective(charts: &Charts) -> Vec<ObjectiveCharts> {
         column: objective.column().to_owned(),
         factor: objective.axis().0,
         convergence: charts.convergence[at].clone(),
+        is_relative: charts.is_relative[at],
         changes: charts.curves.iter().map(|(text, _)| text.clone()).collect(),
         curves: charts.curves.iter().map(|(_, curves)| curves[at].clone()).collect(),
     };
@@ -264,6 +243,7 @@ fn of_earlier_campaign(search: &Search, course: &Course) -> ObjectiveCharts {
         column: course.objective.clone(),
         factor: 1.0,
         convergence,
+        is_relative: false,
         curves: Vec::new(),
         changes: Vec::new(),
     }

@@ -81,7 +81,7 @@ impl Outcome {
         tables.extend(with_presets.map(|summary| contenders(summary, search)));
         Outcome {
             sentence: sentence(result).unwrap_or_else(|| result.verdict.conclusion.clone()),
-            warnings: result.verdict.warnings.clone(),
+            warnings: result.verdict.warnings.iter().cloned().chain(prices(result)).collect(),
             range: family.filter(|_| is_confirmed).and_then(Family::range_text),
             advice: second_answer(result)
                 .into_iter()
@@ -124,6 +124,15 @@ impl Outcome {
         outcome.tables = vec![contenders(summary, search), ablation(summary, search)];
         Some(outcome)
     }
+}
+
+/// The faults after which recommended changes restore service later, as the report names them.
+fn prices(result: &StoredResult) -> Vec<String> {
+    let is_told = result.verdict.finding.is_confirmed() && result.findings.family.is_none();
+    let Some(recovery) = result.recovery.as_ref().filter(|_| is_told) else { return Vec::new() };
+    let texts =
+        Vec::from_iter(recovery.names().iter().filter_map(|name| recovery.price_text(name)));
+    Vec::from_iter((!texts.is_empty()).then(|| format!("The price: {}", texts.join(" "))))
 }
 
 /// The confirmed gain, and what it does to the other objectives.

@@ -143,9 +143,13 @@ pub(super) fn best_in(history: &Columns, objectives: &[&str], target: &str) -> V
 
 #[cfg(test)]
 mod tests {
+    use super::super::Search;
     use super::super::tests::search;
-    use super::super::{Search, best_of_generations};
     use super::*;
+
+    fn best_of_generations(search: &Search) -> Vec<(f64, usize)> {
+        best_in(&search.history, &search.objectives(), "detection_p99")
+    }
 
     #[test]
     fn the_best_is_shown_beside_what_is_known_on_the_same_seeds() {

@@ -8,7 +8,7 @@ mod stored;
 
 use std::path::{Path, PathBuf};
 
-use hms_inputs::parameters::{number, parameters, with_values};
+use hms_inputs::parameters::{parameters, with_values};
 use hms_results::{Columns, ResultsError};
 use hms_search::folder::with_overrides;
 use hms_search::summary::Summary;
@@ -57,8 +57,6 @@ pub struct Search {
     pub courses: Vec<Course>,
     /// Where seeds were added or conditions changed.
     pub turns: Vec<Turn>,
-    /// Least and greatest value of each column of numbers of the history, and of the front.
-    ranges: [Vec<Option<(f64, f64)>>; 2],
 }
 
 impl Search {
@@ -86,15 +84,10 @@ impl Search {
     /// [`ResultsError`].
     pub fn read(folder: &Path) -> Result<Search, ResultsError> {
         let [generations, history, front] = TABLES.map(|name| folder.join(name));
-        let mut front = if front.is_file() { Columns::read(&front)? } else { Columns::default() };
+        let front = if front.is_file() { Columns::read(&front)? } else { Columns::default() };
         let generations = Columns::read(&generations)?;
-        let mut history = Columns::read(&history)?;
+        let history = Columns::read(&history)?;
         let base = stored::baseline(folder);
-        // That takes too long to repeat after every generation.
-        if let Some(base) = base.as_ref().filter(|_| front.rows > 0) {
-            add_parameters(&mut history, base);
-            add_parameters(&mut front, base);
-        }
         let search = Search::of(folder.to_owned(), generations, history, front);
         Ok(Search {
             summary: Summary::read(folder)?,
@@ -106,22 +99,11 @@ impl Search {
 
     /// Of these tables; everything that the search does not change is as in the default.
     pub fn of(folder: PathBuf, generations: Columns, history: Columns, front: Columns) -> Search {
-        let ranges = [ranges(&history), ranges(&front)];
         let objectives = columns::objectives(&history);
         let courses = course::courses(&history, &generations, &objectives);
         let turns = course::turns(&history, &generations);
         let base = Some(Configuration::default());
-        Search {
-            folder,
-            generations,
-            history,
-            front,
-            ranges,
-            courses,
-            turns,
-            base,
-            ..Search::default()
-        }
+        Search { folder, generations, history, front, courses, turns, base, ..Search::default() }
     }
 
     /// Whether the search has ended.
@@ -132,20 +114,6 @@ impl Search {
     /// Whether the finalists are asked for, and there are any.
     fn shows_front(&self, pool: Pool) -> bool {
         pool == Pool::Finalists && self.front.rows > 0
-    }
-
-    /// Parameters that are numbers and differ between candidates, in order.
-    pub fn varying(&self, pool: Pool) -> Vec<&str> {
-        let columns = self
-            .candidates(pool)
-            .numbers
-            .iter()
-            .zip(&self.ranges[usize::from(self.shows_front(pool))]);
-        let varies = |range: &Option<(f64, f64)>| range.is_some_and(|(low, high)| high > low);
-        columns
-            .filter(|((name, _), range)| is_parameter(name) && varies(range))
-            .map(|((name, _), _)| name.as_str())
-            .collect()
     }
 
     /// The shown candidates: the finalists if they are requested and there are any, else every
@@ -209,39 +177,6 @@ impl Search {
     }
 }
 
-/// For each generation the row of the best candidate so far by the first objective.
-pub fn best_of_generations(search: &Search) -> Vec<(f64, usize)> {
-    let objectives = search.objectives();
-    let target = objectives.iter().find(|name| !is_constraint(name));
-    target.map_or_else(Vec::new, |target| course::best_in(&search.history, &objectives, target))
-}
-
-/// Gives candidates that are lists of changes a column for each parameter that any of them changes,
-/// the most often changed first.
-fn add_parameters(columns: &mut Columns, base: &Configuration) {
-    let stack =
-        |changes: &String| parameters(with_overrides(base, changes).as_ref().unwrap_or(base));
-    let stacks: Vec<_> = columns.text("overrides").unwrap_or_default().iter().map(stack).collect();
-    let mut added = Vec::new();
-    for (place, (tunable, base_value)) in parameters(base).into_iter().enumerate() {
-        let values = stacks.iter().map(|stack| stack[place].1);
-        let changed = values.clone().filter(|value| *value != base_value).count();
-        if changed > 0 && number(base_value).is_some() && columns.number(tunable.name).is_none() {
-            added.push((changed, (tunable.name.to_owned(), values.filter_map(number).collect())));
-        }
-    }
-    added.sort_by_key(|(changed, _)| std::cmp::Reverse(*changed));
-    columns.numbers.extend(added.into_iter().map(|(_, column)| column));
-}
-
-fn ranges(columns: &Columns) -> Vec<Option<(f64, f64)>> {
-    let range = |values: &[f64]| {
-        let finite = || values.iter().copied().filter(|value| value.is_finite());
-        Some((finite().reduce(f64::min)?, finite().reduce(f64::max)?))
-    };
-    columns.numbers.iter().map(|(_, values)| range(values)).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -296,11 +231,6 @@ mod tests {
         assert_eq!(stack, with_values(&Configuration::default(), &expected));
         search.base = None;
         assert!(search.stack(Pool::All, 0).unwrap_err().contains("not in its folder"));
-    }
-
-    #[test]
-    fn what_differs_between_candidates_is_offered_as_an_axis() {
-        assert_eq!(search().varying(Pool::All), ["health.heartbeat"]);
     }
 
     #[test]

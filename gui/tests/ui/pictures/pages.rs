@@ -190,3 +190,14 @@ fn thirty_services_at_one_request_a_second_look_like_their_pictures() {
     }
     compare_picture(&mut bench, "imported_run");
 }
+
+#[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
+fn picture_of_repeated_searches() {
+    let (_folder, mut bench) = crate::ui::results::repeated();
+    let results = &mut bench.state_mut().view.results;
+    let noon = std::time::UNIX_EPOCH + std::time::Duration::from_secs(1_799_150_400);
+    results.listed.values_mut().for_each(|search| search.date = Some(noon));
+    results.arrange();
+    compare_picture(&mut bench, "results");
+}

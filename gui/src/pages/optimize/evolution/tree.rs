@@ -11,7 +11,7 @@ use crate::pages::optimize::charts::objective_ui;
 use crate::theme::{Colors, Size, bold, regular};
 use crate::view::optimization::{Optimization, axis};
 use crate::widgets::card::{fitted, note, region};
-use crate::widgets::save::save_by_menu;
+use crate::widgets::save::examine;
 use crate::widgets::scatter::{Axis, Scatter};
 use crate::widgets::{keys, legend};
 
@@ -47,7 +47,8 @@ pub(super) fn ui(
 
     let response = &chart.scatter.response;
     let to_save = || evolution.chart(&family.objectives[objective], objective, selected);
-    save_by_menu(ui, response, "Evolution chart", commands, to_save);
+    let factor = search.objectives[objective].factor;
+    examine(ui, (&chart.scatter, factor), "Evolution chart", commands, to_save);
     let [step, _] = keys::arrows(ui, response);
     if step != 0 {
         let last = evolution.candidates.len() - 1;
@@ -142,7 +143,7 @@ impl<'a> Chart<'a> {
         let name = |at: f64| if at == 0.0 { "start".to_owned() } else { at.to_string() };
         let below = region(ui, area.with_min_y(area.top() + STRIP), "axes");
         let mut scatter = Scatter::draw(&below, (across, &name), (up, text));
-        scatter.response = ui.interact(area, scatter.response.id, egui::Sense::click());
+        scatter.response = ui.interact(area, scatter.response.id, egui::Sense::click_and_drag());
 
         let colors = Colors::of(ui);
         let strip = Rect::from_x_y_ranges(scatter.plot.x_range(), area.top()..=area.top() + STRIP);
@@ -150,6 +151,9 @@ impl<'a> Chart<'a> {
         let corner = pos2(area.left(), strip.center().y);
         let font = regular(Size::Small);
         ui.painter().text(corner, Align2::LEFT_CENTER, "few\nseeds", font, colors.weak);
+        if scatter.zoom.window.is_some() {
+            ui.shrink_clip_rect(scatter.plot.union(strip));
+        }
         Chart { evolution, objective, scatter, strip }
     }
 
@@ -258,6 +262,7 @@ impl<'a> Chart<'a> {
         let reason = &self.evolution.candidates[candidate].reason;
         let text = fitted(ui.painter(), reason, bold(Size::Small), color, room);
         let place = anchor.anchor_size(at + vec2(aside, 3.0), text.size());
+        ui.painter().rect_filled(place, 3.0, Colors::of(ui).card.gamma_multiply(0.9));
         ui.painter().galley(place.min, text, color);
     }
 }

@@ -11,7 +11,7 @@ use crate::view::View;
 use crate::view::metrics::QueryResult;
 use crate::view::run::RunView;
 use crate::widgets::card::absence;
-use crate::widgets::chart::{Shown, chart_ui, columns_of};
+use crate::widgets::chart::{columns_of, series_ui};
 use crate::widgets::table::save_table;
 
 /// Titles of common queries, and their texts.
@@ -157,9 +157,8 @@ fn result_ui(
         ..Chart::default()
     };
     let height = (ui.available_height() - 20.0 * chart.curves.len().div_ceil(3) as f32).max(120.0);
-    let shown =
-        Shown { id: &result.query, height, cursor: Some(instant.as_secs_f64()), from_zero: true };
-    if let Some(at) = chart_ui(ui, &chart, &shown, commands) {
+    let shown = (height, Some(instant.as_secs_f64()));
+    if let Some(at) = series_ui(ui, &chart, shown, commands) {
         commands.push(Command::Seek(Instant::from_nanos((at.max(0.0) * 1e9) as u64)));
     }
 }

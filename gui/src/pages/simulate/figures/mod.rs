@@ -23,7 +23,7 @@ use crate::view::distribution::Distribution;
 use crate::view::page::Tab;
 use crate::view::run::{KindTimes, RunView};
 use crate::widgets::card::{TILE_HEIGHT, absence, tile};
-use crate::widgets::chart::{Shown, chart_ui, columns_of};
+use crate::widgets::chart::{columns_of, series_ui};
 use crate::widgets::table::{heading, save_table, table};
 
 /// Which times are shown.
@@ -127,13 +127,8 @@ impl FiguresView {
             by_kind(ui, run);
             ui.separator();
             losses(ui, run, commands);
-            let shown = Shown {
-                id: "requests",
-                height: 170.0,
-                cursor: Some(view.instant.as_secs_f64()),
-                from_zero: true,
-            };
-            chart_ui(ui, &super::hosts::requests_of(ui, run), &shown, commands);
+            let shown = (170.0, Some(view.instant.as_secs_f64()));
+            series_ui(ui, &super::hosts::requests_of(ui, run), shown, commands);
             ui.separator();
             overhead(ui, (self.room * 0.25).max(170.0), run, view, commands);
             ui.separator();
@@ -179,17 +174,7 @@ impl FiguresView {
         } else {
             cumulative(times, &with_values, run)
         };
-        chart_ui(
-            ui,
-            &chart,
-            &Shown {
-                id: "distributions",
-                height: (self.room * 0.4).max(260.0),
-                cursor: None,
-                from_zero: true,
-            },
-            commands,
-        );
+        series_ui(ui, &chart, ((self.room * 0.4).max(260.0), None), commands);
         if !self.histogram
             && let Some(band) = run.kinds.first().and_then(|all| times.of(all).band())
         {
@@ -387,9 +372,8 @@ fn overhead(ui: &mut Ui, height: f32, run: &RunView, view: &View, commands: &mut
         curves: COMPONENTS.iter().filter_map(curve).collect(),
         ..Chart::default()
     };
-    let shown =
-        Shown { id: "overhead", height, cursor: Some(view.instant.as_secs_f64()), from_zero: true };
-    if let Some(at) = chart_ui(ui, &chart, &shown, commands) {
+    let shown = (height, Some(view.instant.as_secs_f64()));
+    if let Some(at) = series_ui(ui, &chart, shown, commands) {
         commands.push(Command::Seek(hms_machine::Instant::from_nanos((at.max(0.0) * 1e9) as u64)));
     }
 }

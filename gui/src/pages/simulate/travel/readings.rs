@@ -9,7 +9,7 @@ use hms_results::plots::{Chart, ChartCurve};
 use crate::command::Command;
 use crate::view::View;
 use crate::view::run::RunView;
-use crate::widgets::chart::{Shown, chart_ui};
+use crate::widgets::chart::series_ui;
 
 /// State of the chart.
 #[derive(Default)]
@@ -56,8 +56,8 @@ impl ReadingsPart {
             });
         combo.response.labelled_by(label.id);
         let height = (ui.available_height() - 70.0).max(90.0);
-        let shown = Shown { id: "readings", height, cursor: None, from_zero: true };
-        if let Some(at) = chart_ui(ui, &chart(&names[place], readings), &shown, commands) {
+        let shown = (height, None);
+        if let Some(at) = series_ui(ui, &chart(&names[place], readings), shown, commands) {
             commands.push(Command::Seek(Instant::from_nanos((at.max(0.0) * 1e9) as u64)));
         }
     }

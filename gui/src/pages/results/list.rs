@@ -1,0 +1,107 @@
+//! The list of all searches, system by system.
+
+use egui::accesskit::Role;
+use egui::{Align, Label, Layout, RichText, ScrollArea, TextEdit, Ui, WidgetInfo, vec2};
+use hms_search::listing::State;
+
+use crate::command::{Command, ResultsAction as Action};
+use crate::theme::{Colors, Size, bold};
+use crate::view::results::{Results, Row};
+use crate::widgets::card::{absence, note, region, small, tick_in};
+use crate::widgets::curves::color_at;
+
+const ROW_HEIGHT: f32 = 40.0;
+const HEADING_HEIGHT: f32 = 26.0;
+
+pub(super) fn ui(ui: &mut Ui, filter: &mut String, results: &Results, commands: &mut Vec<Command>) {
+    let field = TextEdit::singleline(filter).hint_text("Find by system, method, date or folder");
+    let field = ui.add(field.desired_width(f32::INFINITY).margin(vec2(9.0, 4.0)));
+    field.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "Find a search"));
+    ui.horizontal(|ui| note(ui, "searches, and their median gain on held-out seeds"));
+
+    let words = filter.to_lowercase();
+    let rows = Vec::from_iter(results.rows.iter().filter(|row| row.has(&words)));
+    if rows.is_empty() && !results.rows.is_empty() {
+        absence(ui, "No search has these words.");
+    }
+    ui.spacing_mut().item_spacing.y = 0.0;
+    ScrollArea::vertical().auto_shrink(false).show(ui, |ui| {
+        let width = ui.available_width() - 8.0;
+        for of_system in rows.chunk_by(|first, second| first.system == second.system) {
+            let (_, place) = ui.allocate_space(vec2(width, HEADING_HEIGHT));
+            if ui.is_rect_visible(place) {
+                let name = RichText::new(&of_system[0].system).font(bold(Size::Body));
+                region(ui, place.with_min_y(place.top() + 5.0), &of_system[0].system)
+                    .add(Label::new(name).truncate());
+            }
+
+            for row in of_system {
+                // The keyboard must find a neighbour that is just out of view.
+                let (_, place) = ui.allocate_space(vec2(width, ROW_HEIGHT));
+                if ui.is_rect_visible(place.expand(2.0 * ROW_HEIGHT)) {
+                    row_ui(&mut region(ui, place, &row.key), row, results, commands);
+                }
+            }
+        }
+    });
+}
+
+fn row_ui(ui: &mut Ui, row: &Row, results: &Results, commands: &mut Vec<Command>) {
+    let colors = Colors::of(ui);
+    let newest = &row.searches[0];
+    let is_damaged = matches!(newest.state, State::Damaged(_));
+    let color = results
+        .ticked
+        .iter()
+        .find(|(key, _)| *key == row.key)
+        .map(|(_, place)| color_at(colors, *place));
+    let described = format!("{}, {}, {}", row.system, row.name, row.note);
+
+    ui.spacing_mut().interact_size = vec2(0.0, 20.0);
+    ui.style_mut().wrap_mode = Some(egui::TextWrapMode::Truncate);
+    ui.horizontal(|ui| {
+        let can_tick = !is_damaged && newest.state != State::Compared;
+        let tick = ui.add_visible(can_tick, |ui: &mut Ui| tick_in(ui, color, ""));
+        tick.widget_info(|| {
+            WidgetInfo::selected(Role::CheckBox, can_tick, color.is_some(), &described)
+        });
+        if tick.gained_focus() {
+            tick.scroll_to_me(None);
+        }
+        if tick.clicked() {
+            commands.push(Command::Results(Action::Tick(row.key.clone(), color.is_none())));
+        }
+
+        ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
+            let unfinished = row.unfinished();
+            if unfinished.is_empty() || results.running.is_some() {
+                let color = if is_damaged { colors.warn } else { colors.text };
+                ui.label(RichText::new(&row.gain).font(bold(Size::Body)).color(color));
+            } else if ui.link("continue").clicked() {
+                commands.push(Command::Results(Action::Continue(unfinished)));
+            }
+            if row.searches.len() > 1 {
+                ui.weak(format!("{} ×", row.searches.len()));
+            }
+
+            ui.with_layout(Layout::left_to_right(Align::Center), |ui| {
+                let name =
+                    ui.link(&row.name).on_hover_text(format!("Open {}", newest.folder.display()));
+                name.widget_info(|| {
+                    WidgetInfo::labeled(Role::Link, true, format!("Open {described}"))
+                });
+                if name.clicked() {
+                    commands.push(Command::Results(Action::Open {
+                        folder: newest.folder.clone(),
+                        evolution: false,
+                    }));
+                }
+            });
+        });
+    });
+    ui.horizontal(|ui| {
+        ui.spacing_mut().interact_size.y = 14.0;
+        ui.add_space(23.0);
+        ui.label(small(&row.note));
+    });
+}
