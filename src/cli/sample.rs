@@ -15,7 +15,8 @@ const DIRECTION_MIN: f64 = 0.15;
 /// Says so if points of a sample are invalid or excluded.
 pub(crate) fn invalid_points(campaign: &Campaign) -> Option<String> {
     let (all, left_out) = campaign.design()?.counts();
-    let reasons = campaign.invalid.iter().take(REASONS_SHOWN).map(|reason| format!("\n  {reason}"));
+    let reasons = std::collections::BTreeSet::from_iter(&campaign.invalid);
+    let reasons = reasons.into_iter().take(REASONS_SHOWN).map(|reason| format!("\n  {reason}"));
     (left_out > 0).then(|| {
         format!(
             "{left_out} of {all} points are invalid or excluded, and are left out. The effects hold \

@@ -88,6 +88,24 @@ fn a_sample_that_cannot_be_drawn_says_what_it_needs() {
         (format!("{sample}\n[axes]\n'scenario.run.duraton' = {range}"), "duration"),
         (format!("{sample}\ncase = [{{ name = 'a' }}]\n{pause} {range}"), "no cases"),
         (sample.to_owned(), "a sample of 0 settings"),
+        (
+            format!("{sample}\n[axes]\n'scenario.network.loss' = {{ low = 0, high = 1 }}"),
+            "write 0.0 and 1.0",
+        ),
+        (
+            format!("{sample}\n[axes]\n'stack.health.detector' = ['chen', 'phi_nromal']"),
+            "phi_nromal",
+        ),
+        (
+            format!(
+                "{sample}\nwhere = 'stack.health.pause < 1.5s or stack.health.hartbeat < 1s'\n{pause} {range}"
+            ),
+            "hartbeat",
+        ),
+        (
+            format!("{sample}\nwhere = 'stack.health.pause < 1.5s'\n{pause} {range}"),
+            "set `points` to about",
+        ),
     ] {
         line(&with_study(&rest), "sweep study.toml").fails(2, &[message, "study.toml:"]);
     }

@@ -129,12 +129,14 @@ impl App {
         if self.view.importing == Some(job) {
             self.end_import();
         }
+        if self.view.results.running.take_if(|running| running.job == job).is_some() {
+            self.list_searches();
+        }
         let view = &mut self.view;
         view.optimizing.take_if(|progress| progress.job == job);
         self.search_jobs.retain(|known| *known != job);
         view.risks.job.take_if(|known| *known == job);
         view.experiments.job.take_if(|known| *known == job);
-        view.results.running.take_if(|running| running.job == job);
         view.policy.job.take_if(|known| *known == job);
         view.querying.take_if(|known| *known == job);
         view.jobs.retain(|(known, _)| *known != job);

@@ -24,6 +24,17 @@ impl App {
         self.workers.start(move |desk| list_searches(desk, &parent, &elsewhere));
     }
 
+    /// Lets the list have a search from now on, wherever it is.
+    pub(super) fn remember_search(&mut self, folder: &Path) {
+        let Some(recent) = Recent::of_path(folder, "search".to_owned(), String::new()) else {
+            return;
+        };
+        let parent = std::path::absolute(self.results_folder()).unwrap_or_default();
+        if !matches!(&recent.source, Source::Folder(folder) if folder.starts_with(&parent)) {
+            remember(&mut self.view.recent, recent);
+        }
+    }
+
     /// Lets the page follow a search that runs under Optimize.
     pub(super) fn follow_search(&mut self, folder: &Path) {
         if let Ok(folder) = std::path::absolute(folder)
@@ -98,12 +109,10 @@ impl App {
             Found::Comparison(comparison) => {
                 let (is_opened, folder) = (running.is_none(), comparison.folder.clone());
                 (results.comparison, results.campaign) = (Some(comparison), None);
-                if let Some(recent) =
-                    Recent::of_path(&folder, "comparison".to_owned(), String::new())
-                {
-                    remember(&mut self.view.recent, recent);
+                self.remember_search(&folder);
+                if is_opened {
+                    self.go(Page::Results);
                 }
-                if is_opened { self.go(Page::Results) } else { self.list_searches() }
             }
             Found::Progress(progress) => {
                 running.into_iter().for_each(|running| running.progress = progress)

@@ -17,7 +17,6 @@ use crate::view::campaign::Outline;
 use crate::view::exchange::{ExportRequest, Exported};
 use crate::view::optimization::{Optimization, Progress};
 use crate::view::page::{Page, Tab};
-use crate::view::recent::{Recent, remember};
 use crate::view::search::{Pool, Search};
 use crate::worker::{Task, export, optimize, plan};
 
@@ -201,10 +200,7 @@ impl App {
                 self.view.start = launch.start.clone();
             }
         }
-        // Results lists it from now on, wherever it is.
-        if let Some(recent) = Recent::of_path(folder, "search".to_owned(), String::new()) {
-            remember(&mut self.view.recent, recent);
-        }
+        self.remember_search(folder);
         self.follow_search(folder);
         self.view.exported = None;
         self.view.search = Some(Arc::clone(&optimization.search));

@@ -92,7 +92,7 @@ pub struct Repeat {
 pub fn key_of(search: &Listed) -> String {
     match (search.problem, &search.state) {
         (Some(problem), State::Ended(_) | State::Unfinished) => {
-            format!("{problem} {}", search.method.label())
+            format!("{problem} {}", search.method.text())
         }
         _ => search.folder.display().to_string(),
     }
@@ -101,12 +101,25 @@ pub fn key_of(search: &Listed) -> String {
 impl Row {
     fn of(key: String, mut searches: Vec<Listed>) -> Row {
         searches.sort_by_key(|search| std::cmp::Reverse(search.date));
+        // A seed counts once, and its search that has ended comes first.
+        let ended = Vec::from_iter(
+            searches
+                .iter()
+                .filter(|search| search.state != State::Unfinished)
+                .map(|search| search.seed),
+        );
+        let mut seeds = BTreeSet::new();
+        searches.retain(|search| {
+            (search.state != State::Unfinished || !ended.contains(&search.seed))
+                && seeds.insert(search.seed)
+        });
+
         let newest = &searches[0];
         let folder = newest.folder.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let label = newest.method.label();
         let mut parts = label.split(", ").filter(|part| !part.is_empty()).map(str::to_owned);
         let name = match newest.state {
-            State::Compared => format!("comparison {folder}"),
+            State::Comparison { .. } => format!("comparison {folder}"),
             _ => parts.next().unwrap_or(folder),
         };
 
@@ -125,12 +138,16 @@ impl Row {
             State::Ended(held_out) => held_out.as_ref(),
             _ => None,
         });
-        let changes =
-            held_out.clone().map(|held_out| 100.0 * (held_out.value / held_out.baseline - 1.0));
-        let gain = match (&newest.state, spread(changes.filter(|change| change.is_finite()))) {
+        let changes = held_out.clone().filter_map(|held_out| Some(held_out.percent()? - 100.0));
+        let about = if held_out.clone().any(|held_out| held_out.censored.contains(&true)) {
+            "≈ "
+        } else {
+            ""
+        };
+        let gain = match (&newest.state, spread(changes)) {
             (State::Damaged(_), _) => "damaged".to_owned(),
             (_, Some([_, median, _])) if median != 0.0 => {
-                format!("{median:+.0} %").replace('-', "−")
+                format!("{about}{median:+.0} %").replace('-', "−")
             }
             (_, Some(_)) => "no gain".to_owned(),
             _ => String::new(),
@@ -155,7 +172,9 @@ impl Row {
 
     /// Its searches that have not ended.
     pub fn unfinished(&self) -> Vec<PathBuf> {
-        let those = self.searches.iter().filter(|search| search.state == State::Unfinished);
+        let those = self.searches.iter().filter(|search| {
+            matches!(search.state, State::Unfinished | State::Comparison { has_ended: false })
+        });
         those.map(|search| search.folder.clone()).collect()
     }
 }
@@ -281,23 +300,19 @@ impl Results {
                 .to_owned();
         };
 
-        let figure = |value: &f64| {
-            format!("{} {} on held-out seeds", objective.phrase(), objective.text(*value))
+        let figure = |percent: &f64| {
+            format!("{} at {percent:.0} % of yours on held-out seeds", objective.phrase())
         };
         match &ranking[..] {
             [] => "None of these searches has ended.".to_owned(),
-            [(name, value)] => format!("{name}: {}.", figure(value)),
-            [(name, value), (second, next), ..] => {
-                let lead = if *all > 0 {
-                    format!("is best on {won} of {all} search seeds")
+            [(name, percent)] => format!("{name}: {}.", figure(percent)),
+            [(name, percent), (second, next), ..] => {
+                let wins = if *all > 1 {
+                    format!(" It is ahead on {won} of {all} search seeds.")
                 } else {
-                    "has the best median".to_owned()
+                    String::new()
                 };
-                format!(
-                    "{name} {lead}: {}, against {} for {second}.",
-                    figure(value),
-                    objective.text(*next)
-                )
+                format!("{name}: {}, against {next:.0} % for {second}.{wins}", figure(percent))
             }
         }
     }

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use egui::{Align2, Color32, PointerButton, Pos2, Stroke, Ui, vec2};
 use hms_machine::format::compact;
 use hms_results::plots::{Chart, ChartCurve};
+use hms_search::charts::HELD_OUT;
 
 use super::card::{region, small};
 use super::scatter::Scatter;
@@ -162,10 +163,7 @@ fn values_ui(
                     .collect()
             }
         };
-    if found.is_empty()
-        || found[0].0.name.is_empty()
-        || !scatter.plot.expand(REACH).contains(pointer)
-    {
+    if found.is_empty() || !scatter.plot.expand(REACH).contains(pointer) {
         return;
     }
 
@@ -222,7 +220,7 @@ fn legend_ui(ui: &mut Ui, chart: &Chart) -> Option<Chart> {
             .curves
             .iter()
             .zip(curves::colors_of(ui, chart))
-            .filter(|(curve, _)| !curve.name.is_empty());
+            .filter(|(curve, _)| !curve.name.ends_with(HELD_OUT));
         ui.horizontal_wrapped(|ui| {
             for (ChartCurve { name, .. }, color) in named {
                 let entry = legend::switch(
@@ -243,7 +241,7 @@ fn legend_ui(ui: &mut Ui, chart: &Chart) -> Option<Chart> {
 
     (!hidden.is_empty()).then(|| {
         let all = chart.curves.iter().zip(chart.color_places());
-        let rest = all.filter(|(curve, _)| !hidden.contains(&curve.name));
+        let rest = all.filter(|(curve, _)| !hidden.contains(curve.name.trim_end_matches(HELD_OUT)));
         Chart {
             curves: rest
                 .map(|(curve, place)| ChartCurve { color: Some(place), ..curve.clone() })

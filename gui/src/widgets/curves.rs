@@ -7,8 +7,10 @@ use super::scatter::{Axis, Scatter};
 use crate::theme;
 use crate::theme::{Colors, Size, bold, regular};
 
-/// A name stands this far above or below its point.
-const NAME_OFFSETS: [f32; 8] = [-13.0, 13.0, -28.0, 28.0, -43.0, 43.0, -58.0, 58.0];
+/// A name may stand so far along its line, and on these sides of it.
+const NAME_SHARES: [f32; 6] = [0.85, 0.7, 0.5, 0.35, 0.2, 0.08];
+const NAME_SIDES: [[f32; 2]; 7] =
+    [[0.0, -1.0], [0.0, 1.0], [-1.0, 0.0], [-1.0, -1.0], [1.0, -1.0], [-1.0, 1.0], [1.0, 1.0]];
 /// A longer remark is broken into lines.
 const REMARK_WIDTH: f32 = 280.0;
 
@@ -83,7 +85,9 @@ pub fn draw(
             chart.curves.iter().filter(|curve| curve.role == CurveRole::Data).count() > 1;
         taken.extend(chart.curves.iter().flat_map(|curve| covered(&scatter, curve)));
         for (curve, color) in chart.curves.iter().zip(colors).rev() {
-            if !curve.name.is_empty() && (curve.role != CurveRole::Data || has_several) {
+            // Dots in the color of a line have its name.
+            let is_named = !(curve.dots && curve.color.is_some());
+            if is_named && (curve.role != CurveRole::Data || has_several) {
                 taken.extend(draw_name(
                     ui,
                     &scatter,
@@ -257,7 +261,10 @@ fn draw_curve(ui: &Ui, scatter: &Scatter, curve: &ChartCurve, color: Color32, is
         }
 
         // Steps that are smaller than the line is wide would only fray it.
-        line.dedup_by(|point, previous| point.distance(*previous) < 1.5);
+        if line.len() as f32 > scatter.plot.width() {
+            line.dedup_by(|point, previous| point.distance(*previous) < 1.5);
+        }
+        line.dedup();
         if curve.dots {
             continue;
         } else if is_dashed {
@@ -269,8 +276,7 @@ fn draw_curve(ui: &Ui, scatter: &Scatter, curve: &ChartCurve, color: Color32, is
     }
 }
 
-/// Writes the name at the last dot or on the last stretch of a line, inside the plot and
-/// where no other name or curve is. Returns its place.
+/// Writes the name beside the last dot or along a line, where no other name or curve is. Returns its place.
 fn draw_name(
     ui: &Ui,
     scatter: &Scatter,
@@ -278,32 +284,34 @@ fn draw_name(
     color: Color32,
     taken: &[Rect],
 ) -> Option<Rect> {
-    let anchor: Pos2 = match scatter.line(&curve.points)[..] {
-        [.., from, until] if curve.role == CurveRole::Baseline && !curve.dots => {
-            from.lerp(until, 0.3)
-        }
-        [.., from, until] if !curve.dots => from.lerp(until, 0.6),
-        [.., last] => last,
-        [] => return None,
+    let line = scatter.line(&curve.points);
+    let (first, last) = (*line.first()?, *line.last()?);
+    let on_line = |share: f32| {
+        let x = first.x + share * (last.x - first.x);
+        let ends = line.windows(2).find(|ends| ends[0].x <= x && x < ends[1].x)?;
+        Some(ends[0].lerp(ends[1], (x - ends[0].x) / (ends[1].x - ends[0].x)))
     };
+    let mut anchors =
+        Vec::from_iter(NAME_SHARES.into_iter().filter(|_| !curve.dots).filter_map(on_line));
+    anchors.push(last);
+
     let painter = ui.painter();
-    let galley = painter.layout_no_wrap(curve.name.clone(), bold(Size::Small), color);
+    let name = if curve.dots { curve.name.replacen(": ", ":\n", 1) } else { curve.name.clone() };
+    let galley = painter.layout_no_wrap(name, bold(Size::Small), color);
     let plot = scatter.plot.expand(8.0);
-    let place_at = |offset: egui::Vec2| {
-        let rect = Align2::CENTER_CENTER.anchor_size(anchor + offset, galley.size());
+    let place_at = |anchor: Pos2, [across, up]: [f32; 2]| {
+        let gap = if curve.dots { 7.0 } else { 2.0 };
+        let center = anchor + vec2(across, up) * (galley.size() / 2.0 + vec2(gap, gap));
+        let rect = Rect::from_center_size(center, galley.size());
         let shift = (plot.left() - rect.left()).max(0.0) + (plot.right() - rect.right()).min(0.0);
         rect.translate(vec2(shift, 0.0))
     };
-    let aside = galley.size().x / 2.0 + 4.0;
-    let mut places = NAME_OFFSETS
-        .into_iter()
-        .flat_map(|up| [0.0, aside, -aside].map(|across| place_at(vec2(across, up))));
-    let is_free = |rect: &Rect| {
-        plot.y_range().contains(rect.top())
-            && plot.y_range().contains(rect.bottom())
-            && taken.iter().all(|other| !other.intersects(*rect))
-    };
-    let place = places.find(is_free).unwrap_or(place_at(vec2(0.0, NAME_OFFSETS[0])));
+
+    // A name that stood further away would seem to belong to another curve.
+    let places = anchors.iter().flat_map(|anchor| NAME_SIDES.map(|side| place_at(*anchor, side)));
+    let inside = places.filter(|rect| plot.contains_rect(*rect));
+    let covers = |rect: &Rect| taken.iter().filter(|other| other.intersects(*rect)).count();
+    let place = inside.min_by_key(covers)?;
     painter.rect_filled(place, 3.0, Colors::of(ui).card.gamma_multiply(0.8));
     painter.galley(place.min, galley, color);
     Some(place)

@@ -41,7 +41,7 @@ pub fn faults_ui<'a>(
                 row.min + vec2(pitch * place as f32, 0.0),
                 vec2(pitch - GAP, row.height()),
             );
-            if ui.is_rect_visible(rect)
+            if ui.is_rect_visible(rect.expand(pitch))
                 && fault_ui(&mut region(ui, rect, &fault.name), fault, can_open, commands)
             {
                 opened = Some(fault.name.as_str());
@@ -68,12 +68,11 @@ fn fault_ui(ui: &mut Ui, fault: &OfFault, can_open: bool, commands: &mut Vec<Com
         name
     });
     let share = |share: f64| format!("{} %", compact(share));
-    chart_ui(
-        ui,
-        &fault.chart,
-        Shown { frame: Frame::Bare, ..Shown::new(&fault.chart.title, &share) },
-        commands,
-    );
+    let shown = Shown { frame: Frame::Bare, ..Shown::new(&fault.chart.title, &share) };
+    let chart = chart_ui(ui, &fault.chart, shown, commands).response;
+    if chart.gained_focus() || title.inner.gained_focus() {
+        chart.scroll_to_me(None);
+    }
 
     can_open && {
         title.inner.widget_info(|| {

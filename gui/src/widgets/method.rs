@@ -6,7 +6,7 @@ use hms_search::{Variant, about_algorithm, algorithms};
 use super::card::{labeled, small};
 
 /// The width of a field.
-pub const FIELD_WIDTH: f32 = 124.0;
+pub const FIELD_WIDTH: f32 = 116.0;
 /// The operators, by their keys and names.
 pub const OPERATORS: [(&str, &str); 3] =
     [("selection", "Selection"), ("crossover", "Crossover"), ("mutation", "Mutation")];

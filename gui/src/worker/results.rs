@@ -92,7 +92,9 @@ pub fn run_batch(desk: &Desk, batch: Batch, parent: &Path) {
                 folders.iter().map(|folder| Ok(launch_in(folder)?.plan()?)).collect();
             plans.and_then(|plans| run_each(desk, &plans, |place| folders[place].clone()))
         }
-        Batch::Compare(file) => compare(desk, &file, parent),
+        Batch::Compare(file) => plan_of(&file).and_then(|plan| {
+            run_each(desk, std::slice::from_ref(&plan), |_| scenario::default_folder(&plan, parent))
+        }),
     };
     if let Some(error) = ended.err().filter(|_| !desk.control.stops()) {
         desk.show_failure(&*error);
@@ -120,22 +122,28 @@ fn run_each(
     for (place, plan) in plans.iter().enumerate() {
         tell(desk, Found::Progress([place, plans.len()].map(|count| count as u64)));
         let follower = Follower::new(desk, folder_of(place));
-        let ended =
-            scenario::run(plan, &follower.options(plan), &|_| follower.look_soon(), &|| {
-                desk.control.stops()
-            });
+        // A search that has ended may have a point that the user has picked.
+        let has_ended = |search: &Listed| matches!(search.state, State::Ended(_));
+        let (options, show) = (follower.options(plan), |_| follower.look_soon());
+        let ended = match listing::within(&follower.folder).last() {
+            Some(search) if has_ended(search) => Ok(()),
+            _ if plan.compared().is_some() => compare(desk, plan, &follower),
+            _ => scenario::run(plan, &options, &show, &|| desk.control.stops())
+                .map(drop)
+                .map_err(Into::into),
+        };
         follower.look();
         ended?;
     }
     Ok(())
 }
 
-fn compare(desk: &Desk, file: &Path, parent: &Path) -> Result<(), Box<dyn Error>> {
-    let plan = SearchPlan::of_campaign(&hms_search::load(file)?, true)?;
-    let searches =
-        plan.compared().ok_or("This campaign lists no algorithms. Open it again.")?.searches();
-    let follower = Follower::new(desk, scenario::default_folder(&plan, parent));
+fn plan_of(campaign: &Path) -> Result<SearchPlan, Box<dyn Error>> {
+    Ok(SearchPlan::of_campaign(&hms_search::load(campaign)?, true)?)
+}
 
+fn compare(desk: &Desk, plan: &SearchPlan, follower: &Follower<'_>) -> Result<(), Box<dyn Error>> {
+    let searches = plan.compared().map_or(0, |compared| compared.searches());
     let done = AtomicU64::new(0);
     let count = || tell(desk, Found::Progress([done.fetch_add(1, Ordering::Relaxed), searches]));
     count();
@@ -151,12 +159,9 @@ fn compare(desk: &Desk, file: &Path, parent: &Path) -> Result<(), Box<dyn Error>
         }
         _ => follower.look_soon(),
     };
-    let ended =
-        scenario::compare_algorithms(&plan, &follower.options(&plan), &show, &count, &|| {
-            desk.control.stops()
-        });
-    follower.look();
-    ended?;
+    scenario::compare_algorithms(plan, &follower.options(plan), &show, &count, &|| {
+        desk.control.stops()
+    })?;
     read_comparison(desk, &follower.folder);
     Ok(())
 }
@@ -195,6 +200,7 @@ impl<'a> Follower<'a> {
         // A search has no method yet in its first moment.
         changed.retain(|search| {
             search.seed.is_some()
+                && !matches!(search.state, State::Comparison { .. })
                 && (search.state == State::Unfinished || known.get(&search.folder) != Some(search))
         });
         known.extend(changed.iter().map(|search| (search.folder.clone(), search.clone())));

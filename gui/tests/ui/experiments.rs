@@ -193,7 +193,7 @@ fn a_sampled_sweep_shows_which_settings_matter() {
     click(&mut bench, "Run");
 
     assert_plots_as_the_command(&bench, &folder.path().join("results/sample"));
-    bench.get_by_label_contains("of api matters most");
+    bench.get_by_label_contains("Service api errors matters most");
 }
 
 #[test]

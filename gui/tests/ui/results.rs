@@ -37,7 +37,9 @@ pub(crate) fn search_into(folder: &Path) {
         .expect("it is right");
     let genes =
         ["supervisor.backoff", "placement.patience", "health.pause"].map(str::to_owned).to_vec();
-    let request = Request { genes, trials: Some(60), no_stress: true, ..Request::default() };
+    let algorithm = Some("nsga2".to_owned());
+    let request =
+        Request { genes, algorithm, trials: Some(150), no_stress: true, ..Request::default() };
     let plan = SearchPlan::new(&inputs, "mine", &request).expect("it has genes");
     let options = evolve::Options { out: Some(folder.to_owned()), ..Default::default() };
     scenario::run(&plan, &options, &|_| {}, &|| false).expect("the search ends");
@@ -86,7 +88,7 @@ pub(crate) fn repeated() -> (tempfile::TempDir, Bench) {
 
     click(&mut bench, "Results");
     assert_eq!(bench.state().view.results.rows.len(), 50);
-    type_into(&mut bench, "Find a search", "2020-02 GUIDED");
+    type_into(&mut bench, "Find a search", "2020-02 NSGA2");
     bench.get_by_role(Role::CheckBox).click();
     settle(&mut bench);
     type_into(&mut bench, "Populations", "4, 8");
@@ -111,6 +113,8 @@ fn a_search_is_found_and_repeated_with_other_populations_and_their_figure_is_sav
         Vec::from_iter(together.convergence.curves[..3].iter().map(|curve| curve.name.as_str()));
     assert_eq!(names, ["population 16", "population 4", "population 8"]);
     assert_eq!((together.winners.len(), together.faults.len()), (11, 2));
+
+    assert!(results.sentence().contains("% of yours on held-out seeds, against "));
 
     // The line of a method is the median of what the reports of its searches show.
     let (row, _) = results.ticked_rows().last().unwrap();

@@ -77,6 +77,7 @@ def test_a_search_on_ray_gives_the_same_bytes_although_a_worker_is_killed() -> N
     here, there = files("here"), files("there")
     # The log has the trials in the order in which they ended.
     assert len(here.pop(Path("cells.bin"))) == len(there.pop(Path("cells.bin")))
+    assert here.pop(Path("started.txt")) <= there.pop(Path("started.txt"))
     assert here == there
 
 

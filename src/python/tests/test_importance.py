@@ -33,7 +33,7 @@ sample = { points = 3072, method = "METHOD" }
 
 
 @pytest.mark.parametrize("method", ["sobol", "latin"])
-def test_the_effects_are_those_of_salib(method):
+def test_the_effects_are_those_of_salib(method: str) -> None:
     parameters = "".join(f'const {name} = parameter(0.5, 0.0, 1.0, "A value.");\n' for name in NAMES)
     Path("known.rhai").write_text(parameters + SCRIPT)
     Path("known.toml").write_text('script.file = "known.rhai"')

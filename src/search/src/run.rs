@@ -10,7 +10,6 @@ use hms_study::cache::{Cache, ProgramId};
 use hms_study::outcomes::{Allowance, Size, Table, Workers};
 use hms_study::trials::Step;
 
-use crate::campaign::compared::Compared;
 use crate::compare::references;
 use crate::compare::variants::{self, Ranking};
 use crate::plan::pace::{self, Estimate, Pace};
@@ -128,8 +127,14 @@ pub fn compare_variants(
     count: &dyn Fn(),
 ) -> Result<Ranking, SearchError> {
     let compared = plan.compared().expect("the plan lists algorithms");
-    announce_comparison(plan, compared, options)?;
+    let (expected, estimate) = cost_of_comparison(plan, workers_of(options))?;
+    let (time_left, phase) = (estimate.time, Phase::Planned(estimate));
+    (options.show)(SearchProgress { phase, done: 0, expected, time_left, nothing_fails: false });
+
     let folder = take(plan, options)?;
+    if options.opening == Opening::Fresh {
+        variants::remove_others(&folder.path, compared).map_err(EvolveError::from)?;
+    }
 
     let search = |plan: &SearchPlan, out: &Path| {
         let goes_on = options.opening == Opening::Resume && plan.is_in(out);
@@ -157,13 +162,19 @@ fn take(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<Folder, Evolve
     Ok(folder)
 }
 
-/// Says what a comparison will cost.
-fn announce_comparison(
+/// The trials of the comparison in a plan, and its cost in words if so many run at a time.
+///
+/// # Errors
+/// If a variant cannot be planned.
+///
+/// # Panics
+/// Unless the plan lists algorithms.
+pub fn cost_of_comparison(
     plan: &SearchPlan,
-    compared: &Compared,
-    options: &SearchOptions<'_>,
-) -> Result<(), SearchError> {
-    let (search, workers) = (plan.repetition(&compared.variants[0], 1)?, workers_of(options));
+    workers: usize,
+) -> Result<(u64, Estimate), SearchError> {
+    let compared = plan.compared().expect("the plan lists algorithms");
+    let search = plan.repetition(&compared.variants[0], 1)?;
     let expected = compared.searches() * search.expected_trials();
     let time = Pace::measure(&search, workers).time_after(&search, None);
     let time_left = time.saturating_mul(u32::try_from(compared.searches()).unwrap_or(u32::MAX));
@@ -175,9 +186,7 @@ fn announce_comparison(
         pace::rough_time(time_left),
         counted(workers, "core")
     );
-    let phase = Phase::Planned(Estimate { text, time: time_left, is_long: true });
-    (options.show)(SearchProgress { phase, done: 0, expected, time_left, nothing_fails: false });
-    Ok(())
+    Ok((expected, Estimate { text, time: time_left, is_long: true }))
 }
 
 /// The trials that run at a time.

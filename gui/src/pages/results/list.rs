@@ -6,18 +6,20 @@ use hms_search::listing::State;
 
 use crate::command::{Command, ResultsAction as Action};
 use crate::theme::{Colors, Size, bold};
-use crate::view::results::{Results, Row};
+use crate::view::View;
+use crate::view::results::Row;
 use crate::widgets::card::{absence, note, region, small, tick_in};
 use crate::widgets::curves::color_at;
 
 const ROW_HEIGHT: f32 = 40.0;
 const HEADING_HEIGHT: f32 = 26.0;
 
-pub(super) fn ui(ui: &mut Ui, filter: &mut String, results: &Results, commands: &mut Vec<Command>) {
+pub(super) fn ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut Vec<Command>) {
+    let results = &view.results;
     let field = TextEdit::singleline(filter).hint_text("Find by system, method, date or folder");
     let field = ui.add(field.desired_width(f32::INFINITY).margin(vec2(9.0, 4.0)));
     field.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "Find a search"));
-    ui.horizontal(|ui| note(ui, "searches, and their median gain on held-out seeds"));
+    ui.horizontal(|ui| note(ui, "searches, and the median change on held-out seeds"));
 
     let words = filter.to_lowercase();
     let rows = Vec::from_iter(results.rows.iter().filter(|row| row.has(&words)));
@@ -39,14 +41,15 @@ pub(super) fn ui(ui: &mut Ui, filter: &mut String, results: &Results, commands: 
                 // The keyboard must find a neighbour that is just out of view.
                 let (_, place) = ui.allocate_space(vec2(width, ROW_HEIGHT));
                 if ui.is_rect_visible(place.expand(2.0 * ROW_HEIGHT)) {
-                    row_ui(&mut region(ui, place, &row.key), row, results, commands);
+                    row_ui(&mut region(ui, place, &row.key), row, view, commands);
                 }
             }
         }
     });
 }
 
-fn row_ui(ui: &mut Ui, row: &Row, results: &Results, commands: &mut Vec<Command>) {
+fn row_ui(ui: &mut Ui, row: &Row, view: &View, commands: &mut Vec<Command>) {
+    let results = &view.results;
     let colors = Colors::of(ui);
     let newest = &row.searches[0];
     let is_damaged = matches!(newest.state, State::Damaged(_));
@@ -60,7 +63,7 @@ fn row_ui(ui: &mut Ui, row: &Row, results: &Results, commands: &mut Vec<Command>
     ui.spacing_mut().interact_size = vec2(0.0, 20.0);
     ui.style_mut().wrap_mode = Some(egui::TextWrapMode::Truncate);
     ui.horizontal(|ui| {
-        let can_tick = !is_damaged && newest.state != State::Compared;
+        let can_tick = !is_damaged && !matches!(newest.state, State::Comparison { .. });
         let tick = ui.add_visible(can_tick, |ui: &mut Ui| tick_in(ui, color, ""));
         tick.widget_info(|| {
             WidgetInfo::selected(Role::CheckBox, can_tick, color.is_some(), &described)
@@ -74,7 +77,7 @@ fn row_ui(ui: &mut Ui, row: &Row, results: &Results, commands: &mut Vec<Command>
 
         ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
             let unfinished = row.unfinished();
-            if unfinished.is_empty() || results.running.is_some() {
+            if unfinished.is_empty() || results.running.is_some() || view.optimizing.is_some() {
                 let color = if is_damaged { colors.warn } else { colors.text };
                 ui.label(RichText::new(&row.gain).font(bold(Size::Body)).color(color));
             } else if ui.link("continue").clicked() {
@@ -101,7 +104,7 @@ fn row_ui(ui: &mut Ui, row: &Row, results: &Results, commands: &mut Vec<Command>
     });
     ui.horizontal(|ui| {
         ui.spacing_mut().interact_size.y = 14.0;
-        ui.add_space(23.0);
+        ui.add_space(30.0);
         ui.label(small(&row.note));
     });
 }

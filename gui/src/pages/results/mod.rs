@@ -44,7 +44,7 @@ impl ResultsPage {
         list::ui(
             &mut card(ui, if has_form { list } else { side }, "list"),
             &mut self.filter,
-            results,
+            view,
             commands,
         );
         if has_form {

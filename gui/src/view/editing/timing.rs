@@ -63,6 +63,7 @@ impl Retiming {
             }
             Retiming::Once(at) => {
                 exchange(fault, "every", "at", time_literal(at).into())?;
+                fault.remove("since");
                 fault.remove("until");
             }
         }

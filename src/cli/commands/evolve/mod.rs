@@ -8,15 +8,18 @@ mod study;
 
 use std::path::PathBuf;
 
+use hms_inputs::text_files::read_text;
 use hms_lab::evolve::{Options, Start};
+use hms_search::folder::StoredResult;
 use hms_search::{Baselines, CampaignError, EvolveError, Launch, SearchError};
+use hms_search::{REPORT, RESULT_FILE};
 
 use crate::built_in::{self, Kind};
 use crate::failure::Failure;
-use crate::folders;
 use crate::input_arguments::{SET_HELP, assignment};
 use crate::time_limit::{TimeArguments, TimeLimit};
 use crate::version::build;
+use crate::{folders, output};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -315,6 +318,35 @@ fn go_on(arguments: &Arguments, launch: &Launch) -> Result<(), Failure> {
     let why =
         "is for a new search, and a folder continues its own: name the scenario or the campaign";
     reject_flags(&[&flags[..], &arguments.flags_of_scenarios()].concat(), why)?;
+
+    // The search would come to its own winner again, in place of one that the user has picked.
+    let folder = &arguments.campaign;
+    let result = StoredResult::read(folder).map_err(SearchError::from)?;
+    if let Some(result) = result.filter(|_| !arguments.fresh && !arguments.pilot) {
+        let findings = &result.findings;
+        if !arguments.analyze && !arguments.baselines {
+            if arguments.json {
+                let answer = read_text(&folder.join(RESULT_FILE));
+                return output::print(&answer.map_err(|error| Failure::Failed(error.to_string()))?);
+            }
+            let report = folder.join(REPORT);
+            return output::print(&format!(
+                "This search has ended. {}\nIts report is {}.",
+                result.verdict.conclusion,
+                report.display()
+            ));
+        }
+        let chosen = findings.front.iter().find(|point| point.chosen);
+        if let Some(chosen) =
+            chosen.filter(|_| findings.front.len() > 1 || !findings.left_out.is_empty())
+        {
+            output::message(&format!(
+                "note: the search's own winner is analyzed, and becomes the result again. If you had picked \
+                 another, `--point {}` brings that point back.",
+                chosen.point
+            ));
+        }
+    }
 
     let out = Some(arguments.campaign.clone());
     let arguments = &Arguments { out, resume: !arguments.fresh, ..arguments.clone() };

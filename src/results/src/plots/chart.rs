@@ -47,7 +47,7 @@ pub struct HeatMap {
 /// A curve of a chart.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ChartCurve {
-    /// Its name in the legend. Without one, it has no entry there.
+    /// Its name in the legend.
     pub name: String,
     /// Its points, from left to right; a NaN interrupts it.
     pub points: Vec<[f64; 2]>,

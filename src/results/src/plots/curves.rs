@@ -89,8 +89,7 @@ pub(super) fn draw(chart: &Chart, theme: &Theme, height: Option<f64>) -> Canvas 
             }
         }
     }
-    let named = styled().filter(|(curve, _)| !curve.name.is_empty());
-    for ((curve, style), Entry { at: (x, y), lines }) in named.zip(legend) {
+    for ((curve, style), Entry { at: (x, y), lines }) in styled().zip(legend) {
         draw_line(&mut canvas, curve, style, &[(x, y), (x + SAMPLE, y)]);
         draw_marker(&mut canvas, curve, style, (x + SAMPLE / 2.0, y));
         for (row, line) in lines.iter().enumerate() {
@@ -175,7 +174,7 @@ impl Entry {
 fn legend_places(chart: &Chart, (left, top): Point, theme: &Theme) -> Vec<Entry> {
     let mut entries: Vec<Entry> = Vec::new();
     let (mut x, mut y) = (left, top);
-    for curve in chart.curves.iter().filter(|curve| !curve.name.is_empty()) {
+    for curve in &chart.curves {
         let width = SAMPLE + 10.0 + theme.small().width(&curve.name);
         if let Some(last) = entries.last().filter(|_| x + width > RIGHT) {
             (x, y) = (left, last.bottom(theme));

@@ -116,6 +116,11 @@ impl Variant {
         algorithm.takes(key, self.islands.is_some()).then_some(choices)
     }
 
+    /// All that it states but its name, on one line of TOML.
+    pub fn text(&self) -> String {
+        toml::Value::from(self.keys()).to_string()
+    }
+
     /// Whether it states nothing.
     pub fn is_empty(&self) -> bool {
         *self == Variant::default()
@@ -131,6 +136,10 @@ impl Variant {
         keys.retain(|key, value| match (key, value.as_str()) {
             ("algorithm" | "population" | "islands", _) => true,
             _ if !algorithm.takes(key, has_islands) => false,
+            ("crossover_rate", _) => operator(self.crossover.as_deref()) != Some(Crossover::None),
+            ("mutation_rate", _) => {
+                operator(self.mutation.as_deref()) != Some(Mutation::HeavyTailed)
+            }
             (key, Some(name)) => names_of(key, family).contains(&name),
             (_, None) => true,
         });

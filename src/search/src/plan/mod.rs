@@ -37,6 +37,7 @@ use self::sizes::Sizes;
 use crate::campaign::SearchCampaign;
 use crate::campaign::file::AlgorithmName;
 use crate::campaign::settings::{Baselines, OFFSPRING, Settings};
+use crate::campaign::variant::Variant;
 use crate::genes::space::{Changes, Gene, Space};
 use crate::goals::objective::Objective;
 use crate::storage::{BASE_STACK, holds_scenario};
@@ -359,7 +360,8 @@ impl SearchPlan {
             let program = hms_study::sources::OF_TRIAL;
             text += &format!("campaign = \"{digest}\"\nsimulator = {program:?}\n");
             if let Some(compared) = &campaign.compared {
-                let variants = format!("{} {:?}", compared.text(), compared.variants);
+                let variants = String::from_iter(compared.variants.iter().map(Variant::text));
+                let variants = format!("{} {variants}", compared.text());
                 text += &format!("compared = {}\n", toml::Value::from(variants));
             }
         }

@@ -52,8 +52,11 @@ pub enum State {
     Unfinished,
     /// A file cannot be read, for this cause.
     Damaged(String),
-    /// It is a comparison of methods that has ended.
-    Compared,
+    /// It is a comparison of methods, whose searches are listed too.
+    Comparison {
+        /// Whether all have ended.
+        has_ended: bool,
+    },
 }
 
 /// The first objective on the held-out seeds.
@@ -65,6 +68,15 @@ pub struct HeldOut {
     pub baseline: f64,
     /// The value of what is recommended, which may be the baseline.
     pub value: f64,
+    /// Whether each of the two is only a lower bound.
+    pub censored: [bool; 2],
+}
+
+impl HeldOut {
+    /// The value in percent of the baseline's, unless that is 0.
+    pub fn percent(&self) -> Option<f64> {
+        Some(100.0 * self.value / self.baseline).filter(|percent| percent.is_finite())
+    }
 }
 
 /// The searches in the folders of `parent`, with those of comparisons.
@@ -79,9 +91,7 @@ pub fn list(parent: &Path) -> Vec<Listed> {
 pub fn within(folder: &Path) -> Vec<Listed> {
     let has = |file: &str| folder.join(file).exists();
     let mut found = list(&folder.join(SEARCHES));
-    let is_search =
-        [SCENARIO_SEARCH, TRIAL_LOG, GENERATIONS].into_iter().any(has) && !has(SEARCHES);
-    if has(LEADERS) || is_search {
+    if [SCENARIO_SEARCH, TRIAL_LOG, GENERATIONS, LEADERS].into_iter().any(has) {
         let mut listed = Listed::read(folder);
         if let Some(search) = found.first() {
             listed.system.clone_from(&search.system);
@@ -136,8 +146,8 @@ fn state(folder: &Path) -> Result<State, Box<dyn Error>> {
             check_end(&folder.join(table)).map_err(|cause| format!("{table}: {cause}"))?;
         }
     }
-    if has(LEADERS) {
-        return Ok(State::Compared);
+    if has(LEADERS) || folder.join(SEARCHES).is_dir() {
+        return Ok(State::Comparison { has_ended: has(LEADERS) });
     } else if !has_ended {
         return Ok(State::Unfinished);
     } else if !has(RESULT_FILE) {
@@ -152,9 +162,14 @@ fn state(folder: &Path) -> Result<State, Box<dyn Error>> {
             Answer { verdict: result.verdict.finding, objectives: result.findings.objectives }
         }
     };
-    let held_out = |Outcome { objective, baseline, optimized, .. }| {
-        let value = if answer.verdict.is_confirmed() { optimized } else { baseline };
-        HeldOut { objective, baseline, value }
+    let held_out = |Outcome { objective, baseline, optimized, censored, .. }| {
+        let side = usize::from(answer.verdict.is_confirmed());
+        HeldOut {
+            objective,
+            baseline,
+            value: [baseline, optimized][side],
+            censored: [censored[0], censored[side]],
+        }
     };
     Ok(State::Ended(answer.objectives.first().cloned().map(held_out)))
 }
@@ -167,6 +182,7 @@ fn of_summary(summary: &Summary) -> Option<HeldOut> {
     Some(HeldOut {
         objective: Objective::named(&summary.objectives.first()?.name)?,
         baseline: value(summary.baseline_place()?)?,
+        censored: [false; 2],
         value: value(summary.contenders.iter().position(|rated| is_recommended(&rated.name))?)?,
     })
 }

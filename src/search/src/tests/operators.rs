@@ -112,6 +112,17 @@ fn an_operator_that_an_algorithm_lacks_is_refused_at_its_line() {
 }
 
 #[test]
+fn a_variant_without_crossover_does_not_inherit_its_rate() {
+    let keys = "[search]\nalgorithm = 'nsga2'\ncrossover_rate = 0.9\n\
+                algorithms = [{ crossover = 'blend' }, { crossover = 'none' }]";
+    let campaign =
+        Bench::new(&CAMPAIGN.replace("generations = 3\n", "").replace("[search]", keys)).campaign();
+    let rates =
+        campaign.compared.unwrap().variants.into_iter().map(|variant| variant.crossover_rate);
+    assert_eq!(Vec::from_iter(rates), [Some(0.9), None]);
+}
+
+#[test]
 fn the_successes_of_the_operators_are_those_of_the_history() {
     let bench = Bench::new(CAMPAIGN);
     bench.search(&[(

@@ -27,6 +27,7 @@ use hms_trial::{Detail, StackText};
 use super::file::{self, Assignment, Parsed, SCENARIO, STACK};
 use super::{Configuration, Setting};
 use crate::expression::Value;
+use crate::sensitivity::BLOCKS_MIN;
 
 /// Most combinations before the condition; more is probably a mistake in an axis.
 const COMBINATIONS_MAX: usize = 1_000_000;
@@ -34,6 +35,9 @@ const COMBINATIONS_MAX: usize = 1_000_000;
 pub(super) const RUNS_MAX: usize = 10_000_000;
 /// Mistakes that are reported at most; one wrong value may be part of thousands of combinations.
 const PROBLEMS_MAX: usize = 20;
+
+/// The key of the condition.
+const WHERE: &str = "where";
 
 /// Expands a campaign whose file has been read. Also returns why points of its sample are invalid.
 pub(super) fn expand(
@@ -93,21 +97,22 @@ pub(super) fn expand(
     if let Some(stack) = &parsed.file.stack {
         expander.stack = Some(StackSource::named_in(path, text, stack.get_ref())?);
     }
-    let (mut configurations, mut invalid) = (Vec::new(), Vec::new());
+    let (mut configurations, mut invalid, mut is_valid) = (Vec::new(), Vec::new(), Vec::new());
     for combination in 0..combinations {
-        let chosen = expander.choose(combination);
+        let (chosen, known) = (expander.choose(combination), configurations.len());
         configurations.extend(expander.configure(chosen, configurations.len())?);
-        if parsed.points.is_some() {
+        is_valid.push(configurations.len() > known);
+        if parsed.points.is_some() && expander.problems.iter().all(|problem| problem.path != WHERE)
+        {
             invalid
                 .extend(expander.problems.drain(..).take(1).map(|problem| (combination, problem)));
-        } else if expander.problems.len() >= PROBLEMS_MAX {
+        } else if parsed.points.is_some() || expander.problems.len() >= PROBLEMS_MAX {
             break;
         }
     }
 
-    // If no point of a sample is valid, the mistake is in the file.
-    if configurations.is_empty() {
-        expander.problems.extend(invalid.drain(..).take(1).map(|(_, problem)| problem));
+    if parsed.points.is_some() && expander.problems.is_empty() {
+        expander.problems.extend(mistake_of_sample(text, parsed, &is_valid, &invalid));
     }
     if expander.problems.is_empty() {
         expander.check(&configurations);
@@ -123,6 +128,48 @@ pub(super) fn expand(
         format!("{}{}: {}", problem.path, String::from_iter(blamed), problem.message)
     };
     Ok((configurations, invalid.into_iter().map(reason).collect()))
+}
+
+/// What is wrong with a sample's file, and not only with some of its points.
+fn mistake_of_sample(
+    text: &str,
+    parsed: &Parsed,
+    is_valid: &[bool],
+    invalid: &[(usize, Problem)],
+) -> Option<Problem> {
+    // A value of a range comes up in one block only. One that comes up in several and is never
+    // valid is misspelled, or out of bounds.
+    let block = parsed.axes.len() + 2;
+    let mut counts: BTreeMap<(usize, String), [usize; 2]> = BTreeMap::new();
+    let value =
+        |axis: usize, point: usize| (axis, parsed.axes[axis][point].value.value.to_string());
+    for (point, is_valid) in is_valid.iter().enumerate() {
+        for axis in 0..parsed.axes.len() {
+            counts.entry(value(axis, point)).or_default()[usize::from(*is_valid)] += 1;
+        }
+    }
+    let is_hopeless = |point: usize| {
+        (0..parsed.axes.len())
+            .any(|axis| matches!(counts[&value(axis, point)], [all, 0] if all > 3 * block))
+    };
+    let has_none = !is_valid.contains(&true);
+    if let Some((_, problem)) = invalid.iter().find(|(point, _)| has_none || is_hopeless(*point)) {
+        return Some(problem.clone());
+    }
+
+    let usable =
+        |axis: usize| is_valid.chunks(block).filter(|points| points[0] && points[1 + axis]).count();
+    let fewest = (0..parsed.axes.len()).map(usable).min().filter(|fewest| *fewest < BLOCKS_MIN)?;
+    let needed = (1.25 * (is_valid.len() * BLOCKS_MIN) as f64 / fewest.max(1) as f64) as usize;
+    let message =
+        format!("too few of the {} points are valid to tell which settings matter", is_valid.len());
+    let help =
+        format!("narrow the ranges, or set `points` to about {}", needed.next_multiple_of(block));
+    Some(
+        Problem::new("sample", message)
+            .help(help)
+            .located(text, Some(parsed.file.sample.as_ref()?.span())),
+    )
 }
 
 /// The seed of a replicate. It depends on the campaign's seed, the scenario and the number of the

@@ -89,7 +89,7 @@ pub(super) struct File {
     axes: BTreeMap<Spanned<String>, Spanned<Axis>>,
     /// Draws points from the axes in place of the grid, and tells which settings matter.
     #[schemars(with = "Option<Sample>")]
-    sample: Option<Spanned<Sample>>,
+    pub(super) sample: Option<Spanned<Sample>>,
     /// Settings that vary together; every case is combined with every point of the axes.
     #[serde(default)]
     pub(super) case: Vec<Variant>,

@@ -25,7 +25,7 @@ pub(super) const SETTINGS_MAX: usize = 50;
 #[schemars(rename = "sample")]
 pub(super) struct Sample {
     /// The number of configurations. It is rounded down to blocks of two more than there are axes.
-    #[schemars(range(min = 1, max = 100_000))]
+    #[schemars(range(min = 1, max = 20_000))]
     pub(super) points: u32,
     /// `sobol` (Sobol's sequence) or `latin` (a Latin hypercube).
     #[serde(default)]
@@ -132,6 +132,11 @@ impl Range {
             return Err("a logarithmic range has to begin above 0".to_owned());
         }
         let is_whole = written.is_integer() && other.is_integer();
+        if is_whole && high - low == 1.0 {
+            return Err(format!(
+                "whole ends give only whole numbers: write {low}.0 and {high}.0, or a list of the two"
+            ));
+        }
         Ok(Range { ends: [low / size, high / size], unit, is_whole, is_logarithmic })
     }
 

@@ -104,6 +104,6 @@ fn jackknife(blocks: &[Block], statistic: impl Fn(&[&Block]) -> f64) -> Option<S
     // Where a single group holds all variance, the others say nothing.
     let half =
         if variance.is_finite() { errors(CONFIDENCE, GROUPS - 1) * variance.sqrt() } else { 1.0 };
-    let [low, high] = [estimate - half, estimate + half].map(|end| end.max(0.0));
-    estimate.is_finite().then_some(Share { estimate: estimate.max(0.0), low, high })
+    let [low, high] = [estimate - half, estimate + half].map(|end| end.clamp(0.0, 1.0));
+    estimate.is_finite().then_some(Share { estimate: estimate.clamp(0.0, 1.0), low, high })
 }

@@ -8,20 +8,24 @@ mod charts;
 mod files;
 mod ranking;
 
+use std::fs;
 use std::path::{Path, PathBuf};
 
+use hms_inputs::files::FileError;
 use hms_study::outcomes::Table;
 
 pub use self::charts::{charts, folder_of};
 pub use self::ranking::{Ranked, Ranking};
 use super::{Harness, Judgement};
 use crate::campaign::compared::Compared;
+use crate::campaign::variant::Variant;
 use crate::plan::conditions::Condition;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::objective::baseline_figures;
 use crate::rating::trials::BASELINE;
 use crate::stages::evolve::course::Leader;
 pub use crate::storage::tables::LEADERS;
+use crate::storage::{EvolveError, SCENARIO_SEARCH};
 
 /// The folder that has those of the single searches.
 pub const SEARCHES: &str = "searches";
@@ -51,6 +55,28 @@ pub fn is_in(folder: &Path) -> bool {
     folder.join(LEADERS).is_file()
 }
 
+/// Removes the searches that an earlier comparison has left in a folder.
+pub(crate) fn remove_others(folder: &Path, compared: &Compared) -> Result<(), FileError> {
+    let is_planned = |path: &Path| {
+        let has = |variant: &Variant| {
+            (1..=compared.repetitions)
+                .any(|number| folder_of(folder, &variant.label(), number as usize) == path)
+        };
+        compared.variants.iter().any(has)
+    };
+    for entry in fs::read_dir(folder.join(SEARCHES)).into_iter().flatten().flatten() {
+        let path = entry.path();
+        if path.join(SCENARIO_SEARCH).is_file() && !is_planned(&path) {
+            fs::remove_dir_all(&path).map_err(|source| FileError {
+                action: "remove",
+                path,
+                source,
+            })?;
+        }
+    }
+    Ok(())
+}
+
 /// Runs all searches of a comparison, and writes its files. `search` runs a plan in a folder,
 /// and returns its leaders.
 pub(crate) fn compare(
@@ -60,6 +86,11 @@ pub(crate) fn compare(
     folder: &Path,
     search: impl Fn(&SearchPlan, &Path) -> Result<Vec<Leader>, SearchError>,
 ) -> Result<Ranking, SearchError> {
+    // By this folder, a list tells a comparison from a search.
+    let path = folder.join(SEARCHES);
+    fs::create_dir_all(&path)
+        .map_err(|source| EvolveError::from(FileError { action: "create", path, source }))?;
+
     let seeds = plan.seeds.fresh(plan.seed, plan.settings.held_out as usize);
     let mut harness = Harness::new(plan, table, &seeds)?;
     harness.trials.run(&[], &[(Condition::Scenario, &seeds[..])])?;

@@ -19,7 +19,7 @@ use hms_results::plots::{Chart, ChartCurve, CurveRole, YOURS};
 pub use self::evolution::{Evolution, Individual, Spread};
 pub use self::recovery::{OfFault, Time, phases};
 use self::rows::Rows;
-pub use self::together::{Method, Searched, Together, spread};
+pub use self::together::{HELD_OUT, Method, Searched, Together, spread};
 use super::folder::{History, read_recovery};
 use super::verdict_tables::{BASELINE, OPTIMIZED, VALIDATION};
 use crate::goals::objective::Objective;

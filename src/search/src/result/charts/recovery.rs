@@ -5,7 +5,7 @@ use hms_results::plots::{BASELINE_COLOR, Bars, Chart, ChartCurve};
 use hms_study::units::time_text;
 
 use super::YOURS;
-use crate::rating::recovery::{Faults, Recovery};
+use crate::rating::recovery::{Faults, Recovery, Times};
 
 /// Which time of a fault is meant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -42,11 +42,18 @@ impl Time {
         }
     }
 
-    fn mean(self, faults: &Faults) -> Option<f64> {
-        mean(faults.0.iter().filter_map(|fault| match self {
-            Time::Restore => Some(fault.phases.iter().sum()),
-            Time::Detect => fault.time_to_detect,
-        }))
+    /// That of a fault, and whether it is only a lower bound.
+    fn of(self, fault: &Times) -> Option<(f64, bool)> {
+        match self {
+            Time::Restore => Some((fault.time_to_restore, fault.is_censored)),
+            Time::Detect => Some((fault.time_to_detect?, fault.is_undetected)),
+        }
+    }
+
+    fn mean_text(self, faults: &Faults) -> Option<String> {
+        let times = faults.0.iter().filter_map(|fault| self.of(fault));
+        let mark = if times.clone().any(|(_, is_bound)| is_bound) { "≥ " } else { "" };
+        Some(format!("{mark}{}", time_text(mean(times.map(|(time, _)| time))?)))
     }
 }
 
@@ -66,8 +73,12 @@ pub(super) fn distribution(sides: &[Side<'_>], time: Time) -> Option<Chart> {
         curves.push(ChartCurve { name, points: points.collect(), color, ..ChartCurve::default() });
     }
 
-    let times = curves.iter().flat_map(|curve| &curve.points).map(|[time, _]| *time);
-    let longest = times.fold(0.0, f64::max);
+    // A fault that was not overcome has taken at least until the end of its run.
+    let recoveries = sides.iter().map(|(.., recovery)| &recovery.optimized).chain([baseline.2]);
+    let longest = recoveries
+        .flat_map(|faults| &faults.0)
+        .filter_map(|fault| time.of(fault))
+        .fold(0.0, |most, (time, _)| time.max(most));
     for curve in &mut curves {
         curve.points.push([longest, curve.points[curve.points.len() - 1][1]]);
     }
@@ -91,10 +102,10 @@ pub(super) fn by_fault(sides: &[Side<'_>], time: Time) -> Vec<OfFault> {
         let chart = distribution(&sides, time)?;
 
         let [before, after] =
-            [&named[0].baseline, &named[0].optimized].map(|faults| time.mean(faults));
+            [&named[0].baseline, &named[0].optimized].map(|faults| time.mean_text(faults));
         let is_slower = time == Time::Restore && named[0].price(&name).is_some();
         let remark = if is_slower { ", slower" } else { "" };
-        let means = format!("{} → {}{remark}", time_text(before?), time_text(after?));
+        let means = format!("{} → {}{remark}", before?, after?);
         let chart = Chart {
             title: format!("{} ({name})", chart.title),
             subtitle: format!("Mean: {means}. {}", chart.subtitle),

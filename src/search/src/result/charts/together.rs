@@ -1,6 +1,5 @@
 //! Several searches in one chart. The repetitions of a method become a median with its range.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use hms_results::plots::{Chart, ChartCurve, CurveRole};
@@ -14,8 +13,10 @@ use crate::rating::recovery::{Faults, Recovery};
 use crate::result::folder::{History, StoredResult};
 use crate::result::listing::{HeldOut, Listed, State};
 use crate::storage::no_recommendation::NoRecommendation;
-use crate::storage::tables::GENERATIONS;
+use crate::storage::tables::{GENERATIONS, HISTORY};
 
+/// What follows the name of a method in that of its winners.
+pub const HELD_OUT: &str = ", held-out";
 /// The width of the winners of one method, as a share of the trials.
 const COLUMN: f64 = 0.06;
 
@@ -27,6 +28,9 @@ pub struct Searched {
     /// Its first objective.
     pub objective: Objective,
     seed: Option<u64>,
+    problem: Option<u64>,
+    /// Where its leader has fallen back, and why.
+    remarks: Vec<([f64; 2], String)>,
     /// The trials after each generation, and the best value then in percent of the baseline's.
     steps: Vec<[f64; 2]>,
     held_out: Option<HeldOut>,
@@ -52,11 +56,11 @@ pub struct Together {
     pub convergence: Chart,
     /// The dot of each winner, with its folder and its figures in words.
     pub winners: Vec<([f64; 2], PathBuf, String)>,
-    /// The times to restore service. Their means are those of the best method.
+    /// The times to restore service on the problem of the best method, with the means of that method.
     pub faults: Vec<OfFault>,
-    /// The methods that have winners, the best first: each name with the median of their values.
+    /// The methods that have winners, the best first: each name with the median of their percentages.
     pub ranking: Vec<(String, f64)>,
-    /// On how many seeds the best method beats all others, and how many they have in common.
+    /// On how many seeds the best method beats the second, and how many the two have in common.
     pub wins: [usize; 2],
 }
 
@@ -70,9 +74,13 @@ impl Searched {
         let Some(History { mut objectives, .. }) = History::read(folder)? else { return Ok(None) };
         let objective = objectives.swap_remove(0);
 
-        let (generations, nothing) = (read_if_there(folder, GENERATIONS)?, Default::default());
-        let (chart, is_relative) =
-            convergence::chart(&objective, [&generations, &nothing], &Rows::all(&nothing));
+        let [generations, history] =
+            [GENERATIONS, HISTORY].map(|table| read_if_there(folder, table));
+        let (chart, is_relative) = convergence::chart(
+            &objective,
+            [&generations?, &history?],
+            &Rows::all(&Default::default()),
+        );
         let best = chart.curves.first().filter(|best| is_relative && best.role == CurveRole::Data);
         let Some(best) = best else { return Ok(None) };
 
@@ -86,6 +94,8 @@ impl Searched {
             folder: folder.to_owned(),
             objective,
             seed: listed.seed,
+            problem: listed.problem,
+            remarks: chart.remarks.clone(),
             steps: best.points.iter().step_by(2).copied().collect(),
             held_out: if let State::Ended(held_out) = &listed.state {
                 held_out.clone()
@@ -96,13 +106,15 @@ impl Searched {
         }))
     }
 
-    fn after(&self, trials: f64) -> f64 {
-        self.steps.iter().rfind(|[since, _]| *since <= trials).map_or(100.0, |[_, value]| *value)
+    /// Its best value after so many trials; `None` if it has stopped before these without a verdict.
+    fn after(&self, trials: f64) -> Option<f64> {
+        let is_known = self.held_out.is_some() || self.steps.last()?[0] >= trials;
+        self.steps.iter().rfind(|[since, _]| is_known && *since <= trials).map(|[_, value]| *value)
     }
 
     /// Its winner in percent of the baseline.
     fn winner(&self) -> Option<f64> {
-        self.held_out.as_ref().map(|held_out| 100.0 * held_out.value / held_out.baseline)
+        self.held_out.as_ref()?.percent()
     }
 }
 
@@ -123,8 +135,9 @@ impl Together {
                 };
                 let within = 0.6 * (number as f64 + 0.5) / method.searches.len() as f64;
                 let point = [last * (WINNER_UNTIL + COLUMN * (place as f64 + within)), winner];
+                let values = [held_out.baseline, held_out.value];
                 let [before, after] =
-                    [held_out.baseline, held_out.value].map(|value| objective.text(value));
+                    [0, 1].map(|side| objective.marked(values[side], held_out.censored[side]));
                 together.winners.push((
                     point,
                     search.folder.clone(),
@@ -134,7 +147,7 @@ impl Together {
             }
             curves.push(ChartCurve {
                 color: Some(method.color),
-                ..dots("", CurveRole::Data, points)
+                ..dots(&format!("{}{HELD_OUT}", method.name), CurveRole::Data, points)
             });
         }
         let end = together
@@ -146,6 +159,7 @@ impl Together {
         curves.push(ChartCurve { dots: false, ..yours });
         curves.retain(|curve| !curve.points.is_empty());
 
+        let alone = methods.iter().filter(|method| method.searches.len() == 1);
         together.convergence = Chart {
             title: "Convergence".to_owned(),
             subtitle: "Lines: median and range on the search seeds. Dots: what each search recommends, on held-out seeds".to_owned(),
@@ -153,6 +167,7 @@ impl Together {
             up: relative_name(objective),
             bands: Vec::from_iter((end > last).then_some((last.midpoint(WINNER_UNTIL * last), end))),
             curves,
+            remarks: alone.flat_map(|method| method.searches[0].remarks.clone()).collect(),
             ..Chart::default()
         };
         together.rank(objective, methods);
@@ -161,35 +176,37 @@ impl Together {
 
     fn rank(&mut self, objective: &Objective, methods: &[Method<'_>]) {
         // A value gives its loss as a loss gives its value.
-        let value_of = |search: &&Searched| Some(search.held_out.as_ref()?.value);
-        let median_of = |method: &Method<'_>| {
-            spread(method.searches.iter().filter_map(value_of)).map(|[_, median, _]| median)
+        let loss = |percent: f64| objective.value(percent);
+        let median = |method: &Method<'_>| {
+            Some(spread(method.searches.iter().filter_map(|search| search.winner()))?[1])
         };
         let mut ranked =
-            Vec::from_iter(methods.iter().filter_map(|method| Some((method, median_of(method)?))));
-        ranked.sort_by(|(_, first), (_, second)| {
-            objective.value(*first).total_cmp(&objective.value(*second))
-        });
+            Vec::from_iter(methods.iter().filter_map(|method| Some((method, median(method)?))));
+        ranked.sort_by(|(_, first), (_, second)| loss(*first).total_cmp(&loss(*second)));
         self.ranking =
             ranked.iter().map(|(method, median)| (method.name.clone(), *median)).collect();
 
-        let seeds = BTreeSet::from_iter(
-            methods.iter().flat_map(|method| &method.searches).filter_map(|search| search.seed),
-        );
-        for seed in seeds {
-            let loss = |(method, _): &(&Method<'_>, f64)| {
-                let mut searches =
-                    method.searches.iter().filter(|search| search.seed == Some(seed));
-                searches.find_map(value_of).map(|value| objective.value(value))
-            };
-            if let Some([best, others @ ..]) =
-                ranked.iter().map(loss).collect::<Option<Vec<f64>>>().as_deref()
-            {
-                self.wins[0] += usize::from(others.iter().all(|other| best < other));
-                self.wins[1] += 1;
+        if let [(best, _), (second, _), ..] = ranked[..] {
+            for search in &best.searches {
+                let is_paired = |other: &&&Searched| {
+                    search.seed.is_some()
+                        && (other.seed, other.problem) == (search.seed, search.problem)
+                };
+                let rival = second.searches.iter().find(is_paired).and_then(|rival| rival.winner());
+                if let Some((winner, rival)) = search.winner().zip(rival) {
+                    self.wins[0] += usize::from(loss(winner) < loss(rival));
+                    self.wins[1] += 1;
+                }
             }
         }
 
+        // Another problem has other faults, and other settings to compare with.
+        let Some(first) = ranked.first().map(|(best, _)| best.searches[0]) else { return };
+        ranked.retain(|(method, _)| {
+            let search = method.searches[0];
+            search.folder == first.folder
+                || (search.problem.is_some() && search.problem == first.problem)
+        });
         let pooled = Vec::from_iter(ranked.iter().map(|(method, _)| (method, method.recovery())));
         let sides =
             pooled.iter().map(|(method, recovery)| (method.name.as_str(), method.color, recovery));
@@ -198,7 +215,7 @@ impl Together {
 }
 
 impl Method<'_> {
-    /// The median of its searches, with their range. One that has stopped keeps its last value.
+    /// The median of its searches, with their range. One that has ended keeps its last value.
     fn stairs(&self) -> ChartCurve {
         let steps = self.searches.iter().flat_map(|search| &search.steps);
         let mut trials = Vec::from_iter(steps.map(|[trials, _]| *trials));
@@ -212,7 +229,7 @@ impl Method<'_> {
         };
         let mut before = None;
         for (step, at) in trials.iter().enumerate() {
-            let now = spread(self.searches.iter().map(|search| search.after(*at)));
+            let now = spread(self.searches.iter().filter_map(|search| search.after(*at)));
             if now != before || step + 1 == trials.len() {
                 for [low, median, high] in before.into_iter().chain(now) {
                     curve.points.push([*at, median]);
