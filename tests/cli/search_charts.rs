@@ -113,7 +113,7 @@ fn the_last_point_of_the_chart_the_tables_and_the_headline_agree() {
 
     // Two faults on each of 40 seeds, before and after.
     assert_eq!(table("faults").rows, 160);
-    assert!(text("restoration-2.svg").contains("Time to restore service (hang)"));
+    assert!(text("restoration-1.svg").contains("Time to restore service (Process hangs)"));
     assert!(charts.front.is_none() && !bench.path("out/front.svg").exists());
     let plotted = bench.hms(&["plot", "out"]).stderr;
     assert!(plotted.contains("curve-1") && !plotted.contains("front"), "{plotted}");

@@ -310,7 +310,7 @@ fn wrong_requests_are_rejected_with_the_fix() {
         .fails(2, &["`off` has nothing to tune", "--from istio"]);
     bench.hms(&["evolve", "mine.toml", "--from", "istoi"]).fails(2, &["did you mean `istio`"]);
     bench.hms(&["evolve", "mine.toml", "--engine", "ray"]).fails(2, &["needs the Python package"]);
-    bench.hms(&["evolve", "mine.toml", "--pilot"]).fails(2, &["--pilot is for campaigns"]);
+    assert!(bench.hms(&["evolve", "mine.toml", "--pilot"]).ok().contains("variance ratio"));
     bench
         .hms(&["evolve", "evolve-changing", "--from", "istio"])
         .fails(2, &["--from is for scenarios"]);

@@ -331,7 +331,7 @@ fn go_on(arguments: &Arguments, launch: &Launch) -> Result<(), Failure> {
             }
             let report = folder.join(REPORT);
             return output::print(&format!(
-                "This search has ended. {}\nIts report is {}.",
+                "This search has ended. {}\nIts report is {}.\n",
                 result.verdict.conclusion,
                 report.display()
             ));

@@ -15,11 +15,10 @@ use super::folder::StoredResult;
 use super::launch::{self, Launch};
 use super::summary::Summary;
 use crate::campaign::variant::Variant;
-use crate::compare::variants::SEARCHES;
 use crate::goals::objective::Objective;
 use crate::stages::verdict::{Finding, Outcome};
 use crate::storage::tables::{FRONT, GENERATIONS, HISTORY, LEADERS};
-use crate::storage::{SCENARIO_SEARCH, TRIAL_LOG};
+use crate::storage::{SCENARIO_SEARCH, SEARCHES, TRIAL_LOG};
 
 /// The last bytes of every whole Parquet file.
 const PARQUET_END: [u8; 4] = *b"PAR1";

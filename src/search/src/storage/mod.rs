@@ -33,6 +33,8 @@ pub const BEST: &str = "best";
 pub(crate) const CAMPAIGN: &str = "campaign.toml";
 /// File of the baseline, from which candidates take everything that is not a gene.
 pub const BASE_STACK: &str = "base.toml";
+/// The folder in which a comparison has those of its searches.
+pub const SEARCHES: &str = "searches";
 /// What identifies a search.
 pub(crate) const SCENARIO_SEARCH: &str = "search.toml";
 /// The state of a campaign of an earlier release.

@@ -24,11 +24,9 @@ use crate::plan::{SearchError, SearchPlan};
 use crate::rating::objective::baseline_figures;
 use crate::rating::trials::BASELINE;
 use crate::stages::evolve::course::Leader;
+pub use crate::storage::SEARCHES;
 pub use crate::storage::tables::LEADERS;
 use crate::storage::{EvolveError, SCENARIO_SEARCH};
-
-/// The folder that has those of the single searches.
-pub const SEARCHES: &str = "searches";
 
 /// One search of one variant.
 struct Searched {
