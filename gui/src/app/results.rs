@@ -24,13 +24,13 @@ impl App {
         self.workers.start(move |desk| list_searches(desk, &parent, &elsewhere));
     }
 
-    /// Lets the list have a search from now on, wherever it is.
+    /// Lets the list have a search from now on, wherever the app starts. One entry stands for all
+    /// searches among the results, which would otherwise push the recent runs out.
     pub(super) fn remember_search(&mut self, folder: &Path) {
-        let Some(recent) = Recent::of_path(folder, "search".to_owned(), String::new()) else {
-            return;
-        };
-        let parent = std::path::absolute(self.results_folder()).unwrap_or_default();
-        if !matches!(&recent.source, Source::Folder(folder) if folder.starts_with(&parent)) {
+        let [folder, parent] = [folder, &self.results_folder()]
+            .map(|path| std::path::absolute(path).unwrap_or_default());
+        let place = if folder.starts_with(&parent) { parent } else { folder };
+        if let Some(recent) = Recent::of_path(&place, String::new(), String::new()) {
             remember(&mut self.view.recent, recent);
         }
     }

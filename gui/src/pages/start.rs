@@ -62,8 +62,12 @@ impl StartPage {
             }
         }
         let is_listed = |recent: &Recent| matches!(&recent.source, Source::Folder(folder) if view.results.listed.contains_key(folder));
-        let runs =
-            Vec::from_iter(view.recent.iter().enumerate().filter(|(_, recent)| !is_listed(recent)));
+        let runs = Vec::from_iter(
+            view.recent
+                .iter()
+                .enumerate()
+                .filter(|(_, recent)| !recent.title.is_empty() && !is_listed(recent)),
+        );
         if !runs.is_empty() {
             heading(ui, "Recent runs");
         }

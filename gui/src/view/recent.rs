@@ -13,7 +13,7 @@ use super::run::RunView;
 /// A run that can be had again.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Recent {
-    /// Its name in lists.
+    /// Its name in lists. A folder of searches has none, since Results lists these.
     pub title: String,
     /// What it showed, in a few words.
     pub figures: String,

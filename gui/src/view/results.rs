@@ -50,6 +50,8 @@ pub struct Row {
     pub gain: String,
     /// Its searches, the newest first.
     pub searches: Vec<Listed>,
+    /// The folders of those that have not ended.
+    pub unfinished: Vec<PathBuf>,
     /// All text by which it is found, in lower case.
     text: String,
 }
@@ -101,6 +103,12 @@ pub fn key_of(search: &Listed) -> String {
 impl Row {
     fn of(key: String, mut searches: Vec<Listed>) -> Row {
         searches.sort_by_key(|search| std::cmp::Reverse(search.date));
+        let is_open = |search: &&Listed| {
+            matches!(search.state, State::Unfinished | State::Comparison { has_ended: false })
+        };
+        let unfinished =
+            searches.iter().filter(is_open).map(|search| search.folder.clone()).collect();
+
         // A seed counts once, and its search that has ended comes first.
         let ended = Vec::from_iter(
             searches
@@ -162,20 +170,12 @@ impl Row {
             .chain(objectives)
             .chain(folders);
         let text = Vec::from_iter(words).join(" ").to_lowercase();
-        Row { key, system: newest.system.clone(), name, note, gain, text, searches }
+        Row { key, system: newest.system.clone(), name, note, gain, text, searches, unfinished }
     }
 
     /// Whether it has all these words, which are in lower case.
     pub fn has(&self, words: &str) -> bool {
         words.split_whitespace().all(|word| self.text.contains(word))
-    }
-
-    /// Its searches that have not ended.
-    pub fn unfinished(&self) -> Vec<PathBuf> {
-        let those = self.searches.iter().filter(|search| {
-            matches!(search.state, State::Unfinished | State::Comparison { has_ended: false })
-        });
-        those.map(|search| search.folder.clone()).collect()
     }
 }
 

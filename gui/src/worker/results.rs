@@ -50,8 +50,12 @@ fn tell(desk: &Desk, found: Found) {
 
 /// Lists the searches within `parent`, and those in some folders `elsewhere`.
 pub fn list_searches(desk: &Desk, parent: &Path, elsewhere: &[PathBuf]) {
-    let mut all = listing::list(&std::path::absolute(parent).unwrap_or_default());
-    all.extend(elsewhere.iter().flat_map(|folder| listing::within(folder)));
+    let parent = std::path::absolute(parent).unwrap_or_default();
+    let mut all = listing::list(&parent);
+    for folder in elsewhere.iter().filter(|folder| **folder != parent) {
+        let found = listing::within(folder);
+        all.extend(if found.is_empty() { listing::list(folder) } else { found });
+    }
     tell(desk, Found::List(all));
 }
 

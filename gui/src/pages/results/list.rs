@@ -76,12 +76,12 @@ fn row_ui(ui: &mut Ui, row: &Row, view: &View, commands: &mut Vec<Command>) {
         }
 
         ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
-            let unfinished = row.unfinished();
+            let unfinished = &row.unfinished;
             if unfinished.is_empty() || results.running.is_some() || view.optimizing.is_some() {
                 let color = if is_damaged { colors.warn } else { colors.text };
                 ui.label(RichText::new(&row.gain).font(bold(Size::Body)).color(color));
             } else if ui.link("continue").clicked() {
-                commands.push(Command::Results(Action::Continue(unfinished)));
+                commands.push(Command::Results(Action::Continue(unfinished.clone())));
             }
             if row.searches.len() > 1 {
                 ui.weak(format!("{} ×", row.searches.len()));
