@@ -146,7 +146,7 @@ fn a_key_of_another_kind_of_fault_is_reported() {
     19 | speed = 0.5
        | ^^^^^
        = at: fault[0].speed
-       = expected: one of `at`, `every`, `for`, `group`, `kind`, `name`, `target`, `trace`, `until`
+       = expected: one of `at`, `every`, `for`, `group`, `kind`, `name`, `since`, `target`, `trace`, `until`
 
     test.toml: 1 error
     "#);
