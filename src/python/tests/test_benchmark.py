@@ -65,7 +65,8 @@ def test_what_is_not_valid_is_refused_and_can_be_repaired() -> None:
 
 
 def test_the_chart_of_a_search_ends_at_the_figure_of_its_verdict() -> None:
-    results = hms.evolve("search.toml", "out")
+    command("evolve small.toml --from istio --trials 100 --no-stress --out out")
+    results = hms.Results("out")
     verdict = results.table("verdict").to_polars()
     held_out = verdict.filter(pl.col("sample") == "held_out", pl.col("condition") == "scenario")
     figure = held_out.filter(pl.col("figure") == held_out["figure"][0]).row(-1, named=True)
