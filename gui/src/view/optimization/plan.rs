@@ -67,7 +67,7 @@ impl Progress {
     pub fn count(&mut self, done: u64, expected: u64) {
         (self.done, self.expected) = (done, expected);
         if expected > 0 {
-            // A search that outlasts its estimate is not shown as complete.
+            // A search that outlasts its estimate must not look complete.
             self.share = self.share.max(done as f32 / expected.max(done + 50) as f32);
         }
     }
