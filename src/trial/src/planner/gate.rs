@@ -57,7 +57,8 @@ impl Gate {
 
             // What is harmful on one side of today's value may help as much on the other.
             let milder = gene.step_to_baseline(value).map(with);
-            let may_turn = milder.is_none() && turned.insert(position);
+            let may_turn =
+                milder.is_none() && turned.insert(position) && planner.can_afford_turn(winner);
             let opposite = opposite(gene, value).filter(|_| may_turn).map(with);
             let without = space.valid_part(&without);
             safe = match (milder, opposite) {

@@ -48,6 +48,9 @@ const T_MIN: f64 = 3.0;
 const RUNS_TO_CONFIRM: u64 = 2 * (HELD_OUT[0] + 1);
 /// The same for pruning the winner.
 const RUNS_TO_PRUNE: u64 = 5;
+/// What it costs to try a harmful change the other way round: two runs, and its counter-cases. With
+/// none kept back, plans in `testbeds/learning/reboots-then-loss.toml` run out of time, and are lost.
+const RUNS_TO_TURN: u64 = 5;
 /// The simulated time that is kept back for the gate: that of about twenty counter-cases.
 const TIME_FOR_GATE: Duration = Duration::from_secs(500);
 
@@ -91,11 +94,15 @@ pub fn plan(
     meter: &mut dyn Meter,
 ) -> Plan {
     let present = document::apply(installed, &request.document);
-    let (before, after, seen) = Default::default();
     let mut plan = Plan {
-        proposal: Proposal { change: request.change, set: Document::new(), before, after },
+        proposal: Proposal {
+            change: request.change,
+            set: Document::new(),
+            before: Losses::default(),
+            after: Losses::default(),
+        },
         progress: Progress::LacksEvidence,
-        seen,
+        seen: Losses::default(),
         reason: String::new(),
         cpu: Duration::ZERO,
     };
@@ -166,7 +173,7 @@ impl Planner<'_> {
         };
         if misfit(baseline.until_now, seen) > FIDELITY && !self.do_longer_waits_explain(history) {
             proposal.before = baseline.until_now;
-            let [twin, clients] = [baseline.until_now, seen].map(|one| percent(one.share(), 1));
+            let [twin, clients] = [baseline.until_now, seen].map(|losses| percent(losses.share(), 1));
             return (
                 Progress::Unexplained,
                 format!("; the twin loses {twin}, but clients lost {clients}"),
@@ -341,6 +348,13 @@ impl Planner<'_> {
         Some(winner)
     }
 
+    /// Whether a change of a promising winner can be tried the other way round, and the result still be
+    /// confirmed.
+    fn can_afford_turn(&self, winner: &ChangeList) -> bool {
+        let held_out = self.known.get(&(winner.clone(), 2));
+        held_out.is_some_and(|like| self.can_afford(RUNS_TO_TURN + RUNS_TO_CONFIRM, like))
+    }
+
     /// Whether a candidate is worth its further changes on the first seed; `None` if the budget runs out.
     fn saves(&mut self, more: &ChangeList, fewer: &ChangeList) -> Option<bool> {
         let (with, without) = (self.run(more, 0)?.losses, self.run(fewer, 0)?.losses);
@@ -362,8 +376,12 @@ impl Planner<'_> {
     fn confirm(&mut self, winner: &ChangeList, blank: &Proposal) -> Option<Proposal> {
         let optimizer = self.present.optimizer;
         let set = Some(self.genes.document(winner)).filter(|set| !set.is_empty())?;
-        let (before, after) = Default::default();
-        let mut proposal = Proposal { change: blank.change, set, before, after };
+        let mut proposal = Proposal {
+            change: blank.change,
+            set,
+            before: Losses::default(),
+            after: Losses::default(),
+        };
 
         let [fewest, most] = HELD_OUT;
         let (mut savings, mut added_duplicates) = (Vec::new(), 0);
