@@ -5,10 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use hms_evolve::algorithms::{Algorithm, LatinHypercube, Sobol};
+use hms_evolve::algorithms::{Algorithm, Sobol};
 use hms_evolve::genome::Bounds;
 use hms_evolve::scores::Measured;
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -50,10 +51,10 @@ impl Sample {
         let blocks = self.points as usize / (settings + 2);
         let cube = Bounds::cube(2 * settings, 0.0, 1.0).expect("there are settings");
         let seed = Seed(seed).derive("sample", 0);
-        let pairs = match self.method {
-            Method::Sobol => draw(Sobol::new(cube, 1, 1, seed), blocks),
-            Method::Latin => draw(LatinHypercube::new(cube, blocks, 1, 1, seed), blocks),
-        };
+        let mut pairs = draw(Sobol::new(cube, 1, 1, seed), blocks);
+        if self.method == Method::Latin {
+            latinize(&mut pairs, 2 * settings);
+        }
 
         let mut points = Vec::new();
         for (first, second) in pairs.iter().map(|pair| pair.split_at(settings)) {
@@ -75,6 +76,20 @@ fn draw(mut sampler: impl Algorithm<Genome = Vec<f64>>, count: usize) -> Vec<Vec
         point
     };
     (0..count).map(next).collect()
+}
+
+/// Moves the points into a slice each along every axis, in the order that they have there (Saka,
+/// Gunzburger and Burkardt 2007). Slices that are paired at random would spread the points over single
+/// axes only, while a total effect depends on several at once.
+fn latinize(points: &mut [Vec<f64>], axes: usize) {
+    let slices = points.len() as f64;
+    let mut order: Vec<usize> = (0..points.len()).collect();
+    for axis in 0..axes {
+        order.shared_sort_by(|&left, &right| points[left][axis].total_cmp(&points[right][axis]));
+        for (slice, &point) in order.iter().enumerate() {
+            points[point][axis] = (slice as f64 + 0.5) / slices;
+        }
+    }
 }
 
 /// The numbers between two ends.
@@ -263,11 +278,20 @@ mod tests {
         assert_closed_form(Method::Sobol);
     }
 
-    /// A known shortfall: the first total effect is 0.52, where the closed form has 0.56.
     #[test]
-    #[should_panic(expected = "total effect")]
-    fn a_latin_hypercube_of_that_size_misses_the_closed_form() {
+    fn the_importance_from_a_latin_hypercube_is_that_of_the_closed_form() {
         assert_closed_form(Method::Latin);
+    }
+
+    #[test]
+    fn a_latin_hypercube_has_one_point_in_each_slice_of_each_axis() {
+        let points = Sample { points: 5 * 37, method: Method::Latin }.points(3, 1);
+
+        for (end, axis) in [0, 4].into_iter().flat_map(|end| (0..3).map(move |axis| (end, axis))) {
+            let slices: std::collections::BTreeSet<usize> =
+                points.chunks(5).map(|block| (37.0 * block[end][axis]) as usize).collect();
+            assert!(slices.into_iter().eq(0..37));
+        }
     }
 
     #[test]
