@@ -173,7 +173,8 @@ impl Planner<'_> {
         };
         if misfit(baseline.until_now, seen) > FIDELITY && !self.do_longer_waits_explain(history) {
             proposal.before = baseline.until_now;
-            let [twin, clients] = [baseline.until_now, seen].map(|losses| percent(losses.share(), 1));
+            let [twin, clients] =
+                [baseline.until_now, seen].map(|losses| percent(losses.share(), 1));
             return (
                 Progress::Unexplained,
                 format!("; the twin loses {twin}, but clients lost {clients}"),

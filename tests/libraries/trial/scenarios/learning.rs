@@ -425,3 +425,17 @@ fn longer_waits_go_on_while_stalls_pass_and_are_rare_while_they_do_not() {
     assert_eq!(restarts("3s"), [false; 2]);
     assert_eq!(restarts("20s"), Vec::from_iter((0..11).map(|hang| [2, 10].contains(&hang))));
 }
+
+#[test]
+fn a_plan_whose_gate_drops_several_changes_still_ends_within_its_budget() {
+    let text = include_str!("../../../../experiments/testbeds/learning/reboots-then-loss.toml");
+    let scenario = hms_scenario::parse(text, &|_| Err("none".to_owned())).ok().unwrap().scenario;
+    let trial = Trial::new(Arc::new(scenario), committed("full"), Seed(103));
+
+    let mut simulation = trial.simulation();
+    stepping::run(&mut simulation, &Limits { until: second(200), ..trial.limits() }).unwrap();
+    let applied = last_applied(&trial.read(simulation));
+
+    let (_, document) = applied.get(&NodeId(0)).expect("a change has been applied");
+    assert!(document.contains_key("placement.patience"), "{document:?}");
+}
