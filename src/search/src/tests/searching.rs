@@ -160,6 +160,7 @@ fn a_constraint_that_the_baseline_misses_comes_before_the_objective() {
     let verdict = result.study.unwrap();
     assert!(verdict.baseline().evaluation.violations[0] > 0.0);
     assert!(verdict.contenders[0].evaluation.violations[0] <= 0.0);
+    assert_eq!(verdict.best_preset(0), None, "the baseline is no preset");
 }
 
 #[test]
@@ -168,7 +169,8 @@ fn the_best_preset_is_tried_first_and_all_are_contenders() {
         Bench::new(&CAMPAIGN.replace("presets = []", "presets = ['blind.toml', 'fast.toml']"));
     fs::write(bench.path("blind.toml"), "health.enabled = false").unwrap();
     fs::write(bench.path("fast.toml"), "health.heartbeat = '47ms'").unwrap();
-    bench.search(&[ONE_GENERATION]);
+    let study = bench.search(&[ONE_GENERATION]).study.unwrap();
+    assert_eq!(study.contenders[study.best_preset(0).unwrap()].name, "fast");
     assert_eq!(bench.table(GENERATIONS).text("preset").unwrap(), ["fast"; 2]);
     assert_eq!(bench.column(HISTORY, "health.heartbeat")[1], 0.047);
     let summary = Summary::read(&bench.path("out")).unwrap().unwrap();
