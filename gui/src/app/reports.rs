@@ -17,6 +17,21 @@ impl App {
         }
     }
 
+    /// Keeps the reports of the workers from the frames, or hands them over again.
+    #[cfg(test)]
+    pub(crate) fn hold_reports(&mut self, holds: bool) {
+        self.workers.reports_max = if holds { 0 } else { usize::MAX };
+    }
+
+    /// Applies the first report that is held. Returns false if there is none.
+    #[cfg(test)]
+    pub(crate) fn apply_held_report(&mut self) -> bool {
+        self.workers.reports_max = 1;
+        let report = self.workers.reports().pop();
+        self.workers.reports_max = 0;
+        report.map(|report| self.apply_report(report)).is_some()
+    }
+
     fn apply_report(&mut self, report: Report) {
         let view = &mut self.view;
         match report {

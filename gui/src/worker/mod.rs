@@ -226,12 +226,21 @@ pub struct Workers {
     waker: Waker,
     next: u64,
     controls: BTreeMap<u64, Arc<Control>>,
+    /// The most reports that are handed over at once. Tests lower it to look at a passing state.
+    pub(crate) reports_max: usize,
 }
 
 impl Default for Workers {
     fn default() -> Self {
         let (sender, receiver) = channel();
-        Workers { sender, receiver, waker: Waker::default(), next: 0, controls: BTreeMap::new() }
+        Workers {
+            sender,
+            receiver,
+            waker: Waker::default(),
+            next: 0,
+            controls: BTreeMap::new(),
+            reports_max: usize::MAX,
+        }
     }
 }
 
@@ -288,7 +297,7 @@ impl Workers {
 
     /// Everything that was reported since the last time.
     pub fn reports(&mut self) -> Vec<Report> {
-        let reports: Vec<Report> = self.receiver.try_iter().collect();
+        let reports: Vec<Report> = self.receiver.try_iter().take(self.reports_max).collect();
         for report in &reports {
             if let Report::Done(job) = report {
                 self.controls.remove(job);

@@ -120,6 +120,28 @@ pub(crate) fn until(bench: &mut Bench, what: &str, done: impl FnMut(&App) -> boo
     bench.run_steps(3);
 }
 
+/// Lets the app learn of its jobs up to the first report after which `done` holds, however far they
+/// have got. The test can then `look` at a state that passes.
+pub(crate) fn at_the_moment(
+    bench: &mut Bench,
+    done: impl Fn(&App) -> bool,
+    look: impl FnOnce(&mut Bench),
+) {
+    let began = Instant::now();
+    bench.state_mut().hold_reports(true);
+    while !done(bench.state()) {
+        assert!(began.elapsed() < PATIENCE, "timed out: {:?}", bench.state().view.messages);
+        if !bench.state_mut().apply_held_report() {
+            bench.step();
+            std::thread::sleep(Duration::from_millis(20));
+        }
+    }
+
+    bench.run_steps(3);
+    look(bench);
+    bench.state_mut().hold_reports(false);
+}
+
 fn wait_for(bench: &mut Bench, what: &str, mut done: impl FnMut(&App) -> bool) {
     let began = Instant::now();
     while !done(bench.state()) {

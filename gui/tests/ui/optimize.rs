@@ -8,7 +8,9 @@ use egui_kittest::kittest::Queryable;
 use hms_search::RESULT_FILE;
 use hms_search::folder::{StoredResult, with_overrides};
 
-use crate::ui::bench::{Bench, click, limit_trials, new_user, press, settle, until, window};
+use crate::ui::bench::{
+    Bench, at_the_moment, click, limit_trials, new_user, press, settle, until, window,
+};
 use crate::ui::results::open;
 
 pub(crate) fn self_healing() -> (tempfile::TempDir, Bench) {
@@ -222,10 +224,12 @@ fn a_search_shows_its_baseline_and_a_first_candidate_before_its_first_generation
     let (_folder, mut bench) = self_healing();
     limit_trials(&mut bench, 2_000);
     bench.get_by_label("Start optimization").click();
-    until(&mut bench, "its first tables", |app| app.view.optimization.is_some());
 
-    let first = bench.state().view.optimization.clone().unwrap();
-    bench.get_by_label_contains("Trying the rules by hand first, such as “");
-    assert_eq!(first.family.as_ref().unwrap().evolution.generations, 0);
+    let has_tables = |app: &App| app.view.optimization.is_some();
+    at_the_moment(&mut bench, has_tables, |bench| {
+        let first = bench.state().view.optimization.clone().unwrap();
+        bench.get_by_label_contains("Trying the rules by hand first, such as “");
+        assert_eq!(first.family.as_ref().unwrap().evolution.generations, 0);
+    });
     click(&mut bench, "Stop");
 }

@@ -14,7 +14,7 @@ use hms_search::{DATE_FILE, Request, SearchPlan};
 
 use crate::app::App;
 use crate::command::Command;
-use crate::ui::bench::{Bench, click, new_user, settle, until};
+use crate::ui::bench::{Bench, at_the_moment, click, new_user, settle};
 use crate::view::page::Page;
 
 /// The only replica fails, and later its host. A trial has few requests, so that searches are quick.
@@ -97,8 +97,10 @@ pub(crate) fn repeated() -> (tempfile::TempDir, Bench) {
     let curves = |app: &App| {
         app.view.results.together.as_ref().map_or(0, |(_, together)| together.ranking.len())
     };
-    until(&mut bench, "a second method", |app| curves(app) > 1 || !app.view.messages.is_empty());
-    assert!(bench.state().view.results.running.is_some(), "{:?}", bench.state().view.messages);
+    let has_second_method = |app: &App| curves(app) > 1 || !app.view.messages.is_empty();
+    at_the_moment(&mut bench, has_second_method, |bench| {
+        assert!(bench.state().view.results.running.is_some(), "{:?}", bench.state().view.messages);
+    });
     settle(&mut bench);
     type_into(&mut bench, "Find a search", "shop");
     (folder, bench)
@@ -219,12 +221,15 @@ fn a_comparison_draws_its_searches_while_they_run_and_ends_in_the_figures_of_its
     bench.state_mut().want(Command::Open(folder.path().join("two.toml")));
     settle(&mut bench);
 
-    let mut was_drawn_early = false;
     bench.get_by_label("Start the comparison").click();
-    until(&mut bench, "its end", |app| {
-        let results = &app.view.results;
-        was_drawn_early |= results.together.is_some() && results.comparison.is_none();
-        results.comparison.is_some() || app.view.messages.iter().any(|message| message.is_error)
+    let is_drawn = |app: &App| {
+        app.view.results.together.is_some()
+            || app.view.messages.iter().any(|message| message.is_error)
+    };
+    at_the_moment(&mut bench, is_drawn, |bench| {
+        let view = &bench.state().view;
+        assert!(view.results.together.is_some(), "{:?}", view.messages);
+        assert!(view.results.comparison.is_none(), "it is drawn before its end");
     });
     settle(&mut bench);
     let view = &bench.state().view;
@@ -235,7 +240,6 @@ fn a_comparison_draws_its_searches_while_they_run_and_ends_in_the_figures_of_its
         format!("{:?}", comparison.charts),
         format!("{:?}", Vec::from_iter(of_report.iter().map(|(_, chart)| chart)))
     );
-    assert!(was_drawn_early);
     assert_eq!(
         Vec::from_iter(view.results.ticked_rows().map(|(row, _)| row.searches.len())),
         [3, 3]
