@@ -8,7 +8,8 @@ use egui::{Key, Modifiers};
 use egui_kittest::kittest::{NodeT, Queryable};
 use hms_machine::{Instant, NodeId};
 
-use crate::ui::bench::{Bench, folder, ran, ran_with};
+use crate::ui::bench::{Bench, folder, new_user, ran, ran_with, settle};
+use crate::ui::results::search_into;
 
 fn press(bench: &mut Bench, key: Key) {
     bench.key_press(key);
@@ -127,4 +128,32 @@ fn tab_and_enter_lead_through_every_page() {
         crate::ui::bench::settle(&mut bench);
     }
     assert_eq!(bench.state().view.page, crate::view::page::Page::Optimize);
+}
+
+#[test]
+fn tab_and_enter_tick_a_search_save_its_figure_and_open_its_winner() {
+    let (folder, mut bench) = new_user();
+    search_into(&folder.path().join("results/shop"));
+    settle(&mut bench);
+    bench.key_press_modifiers(Modifiers::COMMAND, Key::Num6);
+    settle(&mut bench);
+
+    for label in ["shop, nsga2", "Save the figure", "Save as SVG", "Close", "Winner of"] {
+        let has_focus = |bench: &Bench| {
+            let mut found = bench.query_all_by_label_contains(label);
+            found.any(|node| node.is_focused())
+        };
+        for tabs in 0.. {
+            if has_focus(&bench) {
+                break;
+            }
+            assert!(tabs < 60, "no number of tabs leads to {label}");
+            press(&mut bench, Key::Tab);
+        }
+        press(&mut bench, Key::Enter);
+        settle(&mut bench);
+    }
+
+    assert!(folder.path().join("convergence.svg").exists());
+    bench.get_by_label("Evolution chart");
 }
