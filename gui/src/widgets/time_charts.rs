@@ -6,7 +6,8 @@ use hms_machine::format::compact;
 use hms_results::plots::{Chart, ChartCurve, CurveRole};
 use hms_search::time_text;
 
-use super::card::fitted;
+use super::card::{fitted, small};
+use super::legend;
 use super::save::save_by_menu;
 use super::scatter::round_up;
 use super::time_bar::{instant_at, position_of, track_of};
@@ -118,7 +119,8 @@ pub fn color_beside(colors: &Colors, run: &RunView, other: Option<&RunView>) -> 
     if is_baseline(run, other) { colors.baseline() } else { colors.accent }
 }
 
-fn is_baseline(run: &RunView, other: Option<&RunView>) -> bool {
+/// Whether a run is the earlier of two.
+pub fn is_baseline(run: &RunView, other: Option<&RunView>) -> bool {
     other.is_some_and(|other| run.id < other.id)
 }
 
@@ -177,6 +179,12 @@ pub fn time_charts(
             );
         }
         let behind = other.map(|other| (other, color_beside(colors, other, Some(run)), 1.3));
+        let response =
+            ui.interact(plot, ui.make_persistent_id(series.title), Sense::click_and_drag());
+        let hovered =
+            response.hover_pos().map(|pointer| instant_at(pointer.x, track, run).as_secs_f64());
+        let mut values = Vec::new();
+
         let curves = behind.into_iter().chain([(run, color_beside(colors, run, other), 1.8)]);
         for (place, (drawn, color, width)) in curves.enumerate() {
             let points = series.points(drawn, run.window, (track.span() / 2.0) as usize);
@@ -187,34 +195,40 @@ pub fn time_charts(
                 )
             };
             draw_curve(&painter, points.iter().copied().map(to_screen), Stroke::new(width, color));
-            let present = points
-                .iter()
-                .find(|[at, _]| *at > now)
-                .or(points.last())
-                .filter(|[_, value]| value.is_finite());
-            if let Some([_, value]) = present {
+            let value_at = |time: f64| {
+                let point = points.iter().find(|[at, _]| *at > time).or(points.last());
+                point.map(|[_, value]| *value).filter(|value| value.is_finite())
+            };
+            values.extend(hovered.and_then(value_at).map(|value| (drawn, color, value)));
+            if let Some(value) = value_at(now) {
                 let at = pos2(track.max + 14.0, plot.center().y + 8.0 - 17.0 * place as f32);
                 painter.text(
                     at,
                     Align2::LEFT_CENTER,
-                    (series.text)(*value),
+                    (series.text)(value),
                     bold(Size::Body),
                     color,
                 );
             }
         }
-        let response =
-            ui.interact(plot, ui.make_persistent_id(series.title), Sense::click_and_drag());
+
         save_by_menu(ui, &response, series.title, commands, || series.chart(run, other));
         if let Some(pointer) =
             response.interact_pointer_pos().filter(|_| response.clicked() || response.dragged())
         {
             commands.push(Command::Seek(instant_at(pointer.x, track, run)));
         }
-        let hovered =
-            response.hover_pos().map(|pointer| instant_at(pointer.x, track, run).as_secs_f64());
-        if let Some(band) = hovered.and_then(|at| run.story.band_at(at, run.length() / 200.0)) {
-            response.on_hover_text_at_pointer(&band.caption);
+        if let Some(at) = hovered {
+            response.on_hover_ui_at_pointer(|ui| {
+                ui.label(small(format!("at {}", time_text(at))));
+                for (drawn, color, value) in values {
+                    let line = format!("{}: {}", drawn.configuration, (series.text)(value));
+                    legend::entry(ui, &line, legend::patch(color));
+                }
+                if let Some(band) = run.story.band_at(at, run.length() / 200.0) {
+                    ui.label(&band.caption);
+                }
+            });
         }
     }
     painter.vline(

@@ -14,6 +14,15 @@ fn a_run_that_learns_nothing_leads_to_the_example_with_its_control_and_its_reaso
     }
 
     bench.get_by_label("without the optimizer");
+    let run = bench.state().view.run().unwrap();
+    let parting = run.learning.parts_early.expect("a host waits out its third hang");
+    assert!((run.chronicle.picture.faults[2].start..90.0).contains(&(parting + 3.0)), "{parting}");
+    let before = |rates: &[(f64, f64)]| {
+        rates.iter().copied().take_while(|(at, _)| *at <= parting).collect::<Vec<_>>()
+    };
+    assert!(before(&run.learning.rates).iter().any(|(_, rate)| *rate > 10.0));
+    assert_eq!(before(&run.learning.rates), before(&run.learning.control));
+
     let changes = &bench.state().view.run().unwrap().chronicle.picture.changes;
     assert!(changes.iter().any(|change| change.reason.contains("with supervisor.")));
     assert!(bench.query_all_by_label_contains("with “").next().is_some());

@@ -1,9 +1,9 @@
 //! The learning curve of a run: its error rate over time, and each change with its reason.
 
-use egui::{Align2, Label, Rect, RichText, ScrollArea, Shape, Stroke, Ui, pos2};
+use egui::{Align2, Label, RichText, ScrollArea, Shape, Stroke, Ui, pos2};
 use hms_machine::format::{compact, counted, duration};
 use hms_machine::{Duration, Instant};
-use hms_results::plots::{Change, Kind};
+use hms_results::plots::{BASELINE_COLOR, Change, Chart, ChartCurve};
 
 use crate::command::Command;
 use crate::figures::clock;
@@ -13,61 +13,71 @@ use crate::view::examples::LEARNING;
 use crate::view::run::RunView;
 use crate::view::run::reasons::in_words;
 use crate::widgets::card::{note, small, title};
+use crate::widgets::chart::{Frame, Shown, chart_ui};
 use crate::widgets::legend;
-use crate::widgets::save::save_menu;
-use crate::widgets::scatter::{Axis, Scatter};
-use crate::widgets::time_charts::color_beside;
+use crate::widgets::time_charts::is_baseline;
 
-/// The curve of a run, and behind it that of its control, or else of the run with which it is
-/// compared.
+/// The curve of a run, and that of its control, or else of the run with which it is compared.
+fn chart(run: &RunView, other: Option<&RunView>) -> Chart {
+    let curve = |name: String, rates: &[(f64, f64)], is_baseline: bool| ChartCurve {
+        name,
+        points: rates.iter().map(|(at, rate)| [*at, *rate]).collect(),
+        color: Some(if is_baseline { BASELINE_COLOR } else { 0 }),
+        ..ChartCurve::default()
+    };
+    let learning = &run.learning;
+    let other = other.filter(|_| learning.control.is_empty());
+
+    // The run comes last, so that it lies on top.
+    let mut curves = Vec::new();
+    if !learning.control.is_empty() {
+        curves.push(curve("without the optimizer".to_owned(), &learning.control, true));
+    }
+    curves.extend(other.map(|other| {
+        curve(other.name_beside(run), &other.learning.rates, is_baseline(other, Some(run)))
+    }));
+    curves.push(curve(run.configuration.clone(), &learning.rates, is_baseline(run, other)));
+
+    let parting = learning.parts_early.and_then(|at| {
+        let (at, rate) = learning.control.iter().find(|(until, _)| *until > at)?;
+        Some(([*at, *rate], "the optimizer waits out some hangs to measure them".to_owned()))
+    });
+
+    // A change acts on its first hosts long before it has reached all.
+    let bands = tried(run).map(|(_, change)| (change.at, change.applied.unwrap_or(change.at)));
+    Chart {
+        title: "Learning curve".to_owned(),
+        subtitle: run.label.clone(),
+        across: "simulated time (s)".to_owned(),
+        up: "error rate (%)".to_owned(),
+        curves,
+        bands: bands.collect(),
+        remarks: parting.into_iter().collect(),
+        ..Chart::default()
+    }
+}
+
+/// Draws the curves, with a numbered line for each change.
 pub(super) fn curve_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
     let colors = Colors::of(ui);
-    let mut curves = Vec::new();
-    let mut color = colors.accent;
-    if !run.learning.control.is_empty() {
-        curves.push(("without the optimizer".to_owned(), colors.baseline(), &run.learning.control));
-    } else if let Some(other) = view.overlaid() {
-        let behind = color_beside(colors, other, Some(run));
-        curves.push((other.name_beside(run), behind, &other.learning.rates));
-        color = color_beside(colors, run, Some(other));
-    }
-    curves.push((run.configuration.clone(), color, &run.learning.rates));
-
     ui.horizontal(|ui| {
         ui.heading("Learning curve");
-        for (name, color, _) in curves.iter().rev() {
-            legend::entry(ui, name, legend::patch(*color));
-        }
         legend::entry(ui, "a change is planned and rolled out", legend::patch(colors.band));
         let width = duration(run.learning.width);
         note(ui, &format!("error rate, smoothed over ± {width}, but not across a change"));
     });
 
-    let rates = curves.iter().flat_map(|(.., curve)| curve.iter().map(|(_, rate)| *rate));
-    let up = Axis::linear(1.15 * rates.fold(0.0, f64::max));
+    let chart = chart(run, view.overlaid().map(|other| &**other));
     let percent = |rate: f64| format!("{} %", compact(rate));
-    let scatter =
-        Scatter::draw(ui, (Axis::linear(run.length()), &hms_search::time_text), (up, &percent));
-    scatter.clip(ui);
-
-    // A change acts on its first hosts long before it has reached all.
-    for (_, change) in tried(run) {
-        let [from, until] = [change.at, change.applied.unwrap_or(change.at)]
-            .map(|at| scatter.position([at, 0.0]).x);
-        ui.painter().rect_filled(
-            Rect::from_x_y_ranges(from..=until, scatter.plot.y_range()),
-            0.0,
-            colors.band,
-        );
-    }
-
-    for (_, color, curve) in curves {
-        let line = curve.iter().map(|(at, rate)| scatter.position([*at, *rate]));
-        ui.painter().line(line.collect(), Stroke::new(2.2, color));
-    }
+    let shown = Shown { frame: Frame::Legend, ..Shown::new("Learning chart", &percent) };
+    let scatter = chart_ui(ui, &chart, shown, commands);
 
     for (number, change) in tried(run) {
         let x = scatter.position([change.applied.unwrap_or(change.at), 0.0]).x;
+        if !scatter.plot.x_range().contains(x) {
+            continue;
+        }
+
         let ends = [pos2(x, scatter.plot.top() + 10.0), pos2(x, scatter.plot.bottom())];
         let color = if change.applied.is_some() { colors.good } else { colors.weak };
         match change.applied {
@@ -78,12 +88,6 @@ pub(super) fn curve_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut V
         }
         ui.painter().text(ends[0], Align2::CENTER_BOTTOM, number, bold(Size::Small), color);
     }
-
-    let name = || egui::WidgetInfo::labeled(egui::accesskit::Role::Image, true, "Learning chart");
-    scatter.response.widget_info(name);
-    scatter.examine(ui, false);
-    let format = save_menu(ui, &scatter.response, "the learning curve ");
-    commands.extend(format.map(|format| Command::ExportPicture(Kind::Learning, format)));
 }
 
 /// The changes by their numbers in the chart.

@@ -35,7 +35,7 @@ pub(super) fn draw(run: &Run, theme: &Theme) -> Canvas {
     let mut canvas = Canvas::new(WIDTH, (LIST_TOP + LINE * lines as f64) as u32, theme.background);
     draw_heading(&mut canvas, theme, &format!("{}: learning curve", run.scenario), &run.subtitle());
 
-    let LearningCurve { rates: curve, control, width } = run.learning_curve();
+    let LearningCurve { rates: curve, control, width, .. } = run.learning_curve();
     let time = TimeAxis::new(run.length);
     let highest = curve.iter().chain(&control).map(|(_, rate)| *rate).fold(0.0, f64::max);
     // With its margin, the axis then ends at 100 %.
@@ -78,15 +78,22 @@ pub struct LearningCurve {
     /// That of its [control](Run::control).
     pub control: Vec<(f64, f64)>,
     /// The time on each side over which both are smoothed, but never across a change of the settings
-    /// or of the faults.
+    /// or of the faults, nor across the second at which they part.
     pub width: Duration,
+    /// The second from which the two differ, if that is before the first change. Until then the
+    /// optimizer only measures, but for that it waits out some hangs.
+    pub parts_early: Option<f64>,
 }
 
 impl Run {
     /// Its error rate over time.
     pub fn learning_curve(&self) -> LearningCurve {
         let width = Duration::from_secs((SMOOTHING * self.length).ceil() as u64);
-        let breaks = self.breaks(width.as_secs_f64());
+        let parts_early = self.parts_early();
+        let mut breaks = self.breaks(width.as_secs_f64());
+        breaks.extend(parts_early);
+        breaks.shared_sort_by(f64::total_cmp);
+
         let curve = |intervals: &[Interval]| {
             let mut steps = folded(intervals, POINTS);
             steps.retain(|step| step.from >= self.warmup);
@@ -97,10 +104,24 @@ impl Run {
             let parts = steps.chunk_by(|step, next| part(step) == part(next));
             parts.flat_map(|steps| moving_error_rate(steps, width.as_secs_f64())).collect()
         };
-        LearningCurve { rates: curve(&self.intervals), control: curve(&self.control), width }
+        LearningCurve {
+            rates: curve(&self.intervals),
+            control: curve(&self.control),
+            width,
+            parts_early,
+        }
     }
 
-    /// In order: when a change has reached all nodes, when a kind of fault first comes, and when a
+    /// See [`LearningCurve::parts_early`].
+    fn parts_early(&self) -> Option<f64> {
+        let mut steps = self.folded(POINTS).into_iter().zip(folded(&self.control, POINTS));
+        let (step, _) = steps.find(|(step, control)| step.failed != control.failed)?;
+
+        let first_change = self.changes.iter().find(|change| change.was_tried());
+        first_change.is_none_or(|change| step.to <= change.at).then_some(step.from)
+    }
+
+    /// When a change has reached all nodes, when a kind of fault first comes, and when a
     /// fault that outlasts the smoothing over this `width` begins or ends.
     fn breaks(&self, width: f64) -> Vec<f64> {
         let mut breaks = Vec::from_iter(self.changes.iter().filter_map(|change| change.applied));
@@ -111,7 +132,6 @@ impl Run {
             breaks.extend((kinds.insert(&fault.kind) || is_long).then_some(fault.start));
             breaks.extend(is_long.then_some(end));
         }
-        breaks.shared_sort_by(f64::total_cmp);
         breaks
     }
 }
