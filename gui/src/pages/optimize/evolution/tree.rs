@@ -10,7 +10,7 @@ use crate::command::Command;
 use crate::pages::optimize::charts::objective_ui;
 use crate::theme::{Colors, Size, bold, regular};
 use crate::view::optimization::{Optimization, axis};
-use crate::widgets::card::{fitted, note, region};
+use crate::widgets::card::{note, region};
 use crate::widgets::save::examine;
 use crate::widgets::scatter::{Axis, Scatter};
 use crate::widgets::{keys, legend};
@@ -19,6 +19,8 @@ use crate::widgets::{keys, legend};
 const STRIP: f32 = 34.0;
 /// The pointer finds a dot this far away.
 const REACH: f32 = 14.0;
+/// A longer reason is broken into lines.
+const REASON_WIDTH: f32 = 180.0;
 /// With more candidates, the dropped ones are small squares, which are quicker to draw.
 const DOTS_MAX: usize = 1_000;
 /// With more links between ancestors, only those of the lineage are curves. The others would cover
@@ -230,7 +232,7 @@ impl<'a> Chart<'a> {
             dot(self.position(*ancestor), colors.warn);
         }
         if let Some(last) = unsafe_ones.last() {
-            self.draw_reason(ui, *last);
+            self.draw_reason(ui, *last, &links);
         }
         dot(self.position(0), colors.bad);
 
@@ -249,19 +251,23 @@ impl<'a> Chart<'a> {
         [link[0], link[link.len() - 1]].map(|point| self.scatter.position(point))
     }
 
-    /// Writes why a candidate is unsafe beside it, on the side that has more room.
-    fn draw_reason(&self, ui: &Ui, candidate: usize) {
-        let (at, plot) = (self.position(candidate), self.scatter.plot);
-        let (anchor, aside, room) = if at.x < plot.left() + 0.55 * plot.width() {
-            (Align2::LEFT_CENTER, 13.0, plot.right() - at.x)
-        } else {
-            (Align2::RIGHT_CENTER, -13.0, at.x - plot.left())
-        };
-
+    /// Writes why a candidate is unsafe at that corner of it where the text hides the least of the `links`.
+    fn draw_reason(&self, ui: &Ui, candidate: usize, links: &[Vec<[f64; 2]>]) {
         let color = Colors::of(ui).warn;
-        let reason = &self.evolution.candidates[candidate].reason;
-        let text = fitted(ui.painter(), reason, bold(Size::Small), color, room);
-        let place = anchor.anchor_size(at + vec2(aside, 3.0), text.size());
+        let reason = self.evolution.candidates[candidate].reason.clone();
+        let text = ui.painter().layout(reason, bold(Size::Small), color, REASON_WIDTH);
+
+        let at = self.position(candidate);
+        let places =
+            [Align2::RIGHT_TOP, Align2::LEFT_BOTTOM, Align2::LEFT_TOP, Align2::RIGHT_BOTTOM]
+                .map(|corner| corner.anchor_size(at - 7.0 * corner.to_sign(), text.size()));
+        let drawn: Vec<Pos2> = links.iter().flat_map(|link| self.scatter.line(link)).collect();
+        let drawback = |place: &Rect| {
+            let hidden = drawn.iter().filter(|point| place.contains(**point)).count();
+            (!self.scatter.plot.expand(8.0).contains_rect(*place), hidden)
+        };
+        let place = places.into_iter().min_by_key(drawback).expect("there are four places");
+
         ui.painter().rect_filled(place, 3.0, Colors::of(ui).card.gamma_multiply(0.9));
         ui.painter().galley(place.min, text, color);
     }
