@@ -129,6 +129,11 @@ fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
     let search = folder.path().join("results/self-healing-evolved");
     let faults = hms_results::Columns::read(&search.join(hms_search::FAULTS)).unwrap();
 
+    let outcome = bench.state().view.optimization.as_ref().unwrap().outcome.clone().unwrap();
+    let costs = &outcome.tables[0].lines;
+    let restore = costs.iter().find(|line| line.name.contains("time to restore")).unwrap();
+    assert!(restore.gain.contains(" % better (") && restore.gain.contains(" to "), "{costs:#?}");
+
     click(&mut bench, "Open one of: the catalog hangs");
     let view = &bench.state().view;
     let episodes = [view.overlaid(), view.run()]

@@ -66,7 +66,7 @@ pub use campaign::{CampaignError, CampaignPhase, SearchCampaign, load, reference
 pub use genes::space::Gene;
 pub use genes::{Genes, Range};
 pub use goals::combination::{Combination, NamedScenario};
-pub use goals::figures::{Figures, Healing};
+pub use goals::figures::{Figures, Healing, Reader};
 pub use goals::limits::Constraint;
 pub use goals::objective::Objective;
 pub use goals::{Goals, Target};

@@ -4,7 +4,6 @@ use hms_machine::format::counted;
 use hms_search::folder::{Family, StoredResult};
 use hms_search::summary::{Gain, Rated, Summary};
 use hms_search::{Figures, Finding, RECOMMENDED, percent};
-use hms_trial::ObjectiveKind;
 
 use super::{axis, label, value_text};
 use crate::figures::NOTHING;
@@ -212,28 +211,25 @@ fn gains_and_costs(result: &StoredResult, search: &Search) -> Table {
         lines.push(Line::measured(name, [measured.baseline, measured.optimized].map(text), gain));
     }
     let comparison = result.in_scenario();
-    let mut add = |kind: ObjectiveKind, of: fn(&Figures) -> Option<f64>| {
-        if objectives.iter().all(|measured| measured.objective.kind() != Some(kind))
-            && let Some(values) = of(&comparison.baseline).zip(of(&comparison.optimized))
-            && values != (0.0, 0.0)
-        {
-            let (name, text) = axis(search, kind.name());
-            lines.push(Line::of(&name, values.into(), text));
+    for (kind, read) in Figures::GAINS_AND_COSTS {
+        let is_objective =
+            objectives.iter().any(|measured| measured.objective.kind() == Some(kind));
+        let values = read(&comparison.baseline).zip(read(&comparison.optimized));
+        let Some(values) = values.filter(|values| !is_objective && *values != (0.0, 0.0)) else {
+            continue;
+        };
+
+        let (name, text) = axis(search, kind.name());
+        let mut line = Line::of(&name, values.into(), text);
+        if let Some(interval) = result.findings.improvements.get(kind.name()) {
+            let shown = interval.low > 0.0 || interval.high < 0.0;
+            let gain =
+                Gain { share: interval.estimate, low: interval.low, high: interval.high, shown };
+            line.gain = gain_text(gain);
+            line.is_better = line.is_better.filter(|_| shown);
         }
-    };
-    add(ObjectiveKind::ClientLoss, |figures| Some(figures.error_rate));
-    add(ObjectiveKind::DuplicateWrites, |figures| figures.duplicate_writes);
-    add(ObjectiveKind::RestoreMean, |figures| figures.healing?.time_to_restore);
-    add(ObjectiveKind::DetectionMean, |figures| figures.healing?.time_to_detect);
-    add(ObjectiveKind::SuspicionMean, |figures| figures.healing?.time_to_suspect);
-    add(ObjectiveKind::FalseAlarms, |figures| Some(figures.healing?.false_alarms));
-    add(ObjectiveKind::Restarts, |figures| Some(figures.healing?.recoveries));
-    add(ObjectiveKind::NeedlessRecoveries, |figures| figures.healing?.needless_recoveries);
-    add(ObjectiveKind::LatencyAllP99, |figures| Some(figures.latency_p99));
-    add(ObjectiveKind::AttemptsPerRequest, |figures| Some(figures.attempts_per_request));
-    add(ObjectiveKind::WastedWork, |figures| Some(figures.wasted_work));
-    add(ObjectiveKind::OverheadCpu, |figures| Some(figures.healing?.overhead));
-    add(ObjectiveKind::ReplicaSeconds, |figures| Some(figures.replica_seconds));
+        lines.push(line);
+    }
     Table { title: "Gains and costs", lines }
 }
 

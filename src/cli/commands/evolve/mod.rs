@@ -46,6 +46,7 @@ Exit codes: 0 ok, 1 a file is damaged or nothing was chosen, 2 a file or flag is
 --json prints one object. For a scenario:
   scenario, baseline, objective, verdict (confirmed, confirmed_with_warnings, inconclusive, too_small, worse, nothing_found), warnings, notes,
   improvement and error_rate_improvement: { estimate, low, high } (by what share it is lower than the baseline's, on held-out seeds), p,
+  improvements: the same of further figures, by their columns (each interval stands alone, without a correction),
   changes: [{ scope, setting, baseline, value, share, text, native, along (if it sets further values) }] (times in seconds),
   conditions: [{ condition, seeds, baseline, optimized, violated }],
   stress: { tried, cases: [{ faults, baseline, optimized, p, is_worse, was_added }] } (error rates),

@@ -80,7 +80,27 @@ pub struct Healing {
     pub started_twice: f64,
 }
 
+/// Reads one of the [`Figures`].
+pub type Reader = fn(&Figures) -> Option<f64>;
+
 impl Figures {
+    /// The gains and costs that a result has whatever its objectives are. Less is better in each.
+    pub const GAINS_AND_COSTS: [(ObjectiveKind, Reader); 13] = [
+        (ObjectiveKind::ClientLoss, |figures| Some(figures.error_rate)),
+        (ObjectiveKind::DuplicateWrites, |figures| figures.duplicate_writes),
+        (ObjectiveKind::RestoreMean, |figures| figures.healing?.time_to_restore),
+        (ObjectiveKind::DetectionMean, |figures| figures.healing?.time_to_detect),
+        (ObjectiveKind::SuspicionMean, |figures| figures.healing?.time_to_suspect),
+        (ObjectiveKind::FalseAlarms, |figures| Some(figures.healing?.false_alarms)),
+        (ObjectiveKind::Restarts, |figures| Some(figures.healing?.recoveries)),
+        (ObjectiveKind::NeedlessRecoveries, |figures| figures.healing?.needless_recoveries),
+        (ObjectiveKind::LatencyAllP99, |figures| Some(figures.latency_p99)),
+        (ObjectiveKind::AttemptsPerRequest, |figures| Some(figures.attempts_per_request)),
+        (ObjectiveKind::WastedWork, |figures| Some(figures.wasted_work)),
+        (ObjectiveKind::OverheadCpu, |figures| Some(figures.healing?.overhead)),
+        (ObjectiveKind::ReplicaSeconds, |figures| Some(figures.replica_seconds)),
+    ];
+
     /// Reads them from the objectives of a trial, without any losses.
     pub(crate) fn of(objectives: &[Option<f64>]) -> Figures {
         let value = |kind: ObjectiveKind| objectives[kind.index()];

@@ -96,6 +96,10 @@ pub struct Findings {
     pub improvement: Option<Interval>,
     /// The same of the error rate.
     pub error_rate_improvement: Option<Interval>,
+    /// The same of the [gains and costs](crate::Figures::GAINS_AND_COSTS), by their columns. It is empty
+    /// in results of release 0.6 and earlier.
+    #[serde(default)]
+    pub improvements: std::collections::BTreeMap<String, Interval>,
     /// What a user must know to apply the changes and to read the figures.
     pub notes: Vec<String>,
     /// The real systems to which the changes can be exported.

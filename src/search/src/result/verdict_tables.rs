@@ -6,7 +6,7 @@ use hms_inputs::parameters::number;
 use hms_results::ResultsError;
 use hms_trial::ObjectiveKind;
 
-use crate::goals::figures::Figures;
+use crate::goals::figures::Reader;
 use crate::goals::objective::Objective;
 use crate::plan::SearchPlan;
 use crate::plan::conditions::Condition;
@@ -26,7 +26,6 @@ pub(super) const VALIDATION: &str = "validation";
 pub(super) const HELD_OUT: &str = "held_out";
 
 /// The figures of the verdict besides its objectives, by their columns in other tables.
-type Reader = fn(&Figures) -> Option<f64>;
 const FIGURES: [(&str, Reader); 14] = [
     (ObjectiveKind::ClientLoss.name(), |figures| Some(figures.error_rate)),
     (ObjectiveKind::Degraded.name(), |figures| Some(figures.fallback_rate)),

@@ -1,5 +1,7 @@
 //! Compares a stack with the baseline on held-out seeds, in the scenario and in the other conditions.
 
+use std::collections::BTreeMap;
+
 use hms_evolve::Rng;
 use hms_evolve::noise::objective::Aggregate;
 use hms_evolve::proof::bootstrap::Interval;
@@ -120,6 +122,9 @@ pub struct Confirmation {
     /// The held-out seeds.
     #[serde(skip)]
     pub(crate) seeds: Vec<Seed>,
+    /// The figures of the baseline and of the winner on each of them.
+    #[serde(skip)]
+    on_seeds: [Vec<Figures>; 2],
 }
 
 /// All that a verdict needs besides the stack: where, on which seeds and by what it is judged.
@@ -226,6 +231,7 @@ impl Hearing<'_> {
                 .map(|scenario| Family::of(scenario, seeds, [&before, &after], rng)),
             noticed,
             seeds: seeds.to_vec(),
+            on_seeds: [before, after],
             outcomes,
             comparisons,
         })
@@ -264,6 +270,23 @@ impl Hearing<'_> {
 }
 
 impl Confirmation {
+    /// The share by which each of the [`Figures::GAINS_AND_COSTS`] is lower, by its column. Each interval
+    /// stands alone, without a correction for the others.
+    pub(crate) fn improvements(&self) -> BTreeMap<&'static str, Interval> {
+        let [before, after] = &self.on_seeds;
+        let mut improvements = BTreeMap::new();
+        for (kind, read) in Figures::GAINS_AND_COSTS {
+            // With a seed that only one side has measured, the pairs would have other means than the table.
+            let values = before.iter().zip(after).map(|(old, new)| (read(old), read(new)));
+            let measured = values.filter(|pair| *pair != (None, None));
+            let pairs: Option<Vec<(f64, f64)>> = measured.map(|(old, new)| old.zip(new)).collect();
+
+            let interval = pairs.and_then(|pairs| improvement(Aggregate::Mean, &pairs));
+            improvements.extend(interval.map(|interval| (kind.name(), interval)));
+        }
+        improvements
+    }
+
     /// Completes the finding with what the stack makes worse. An `objection` is a setback that is not
     /// tolerated.
     pub(crate) fn conclude(&mut self, mut setbacks: Vec<Setback>, objection: Option<Setback>) {

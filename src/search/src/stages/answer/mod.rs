@@ -477,6 +477,7 @@ impl SearchResult {
             "family": confirmation.family,
             "improvement": confirmation.outcomes[0].improvement,
             "error_rate_improvement": confirmation.error_rate_improvement,
+            "improvements": confirmation.improvements(),
             "p": confirmation.outcomes[0].p,
             "changes": self.changes.iter().map(Change::stored).collect::<Vec<_>>(),
             "notes": self.notes(),
