@@ -1,5 +1,5 @@
 //! The use cases that the command, the app and Python share: [`import`], [`run`], [`sweep`],
-//! [`evolve`], [`stress`], [`review`] and [`compare`].
+//! [`evolve`], [`stress`], [`review`], [`compare`] and [`presets`].
 //!
 //! Each takes loaded inputs, a struct of options, a callback for its progress and a [`Stop`]. It
 //! returns an outcome, whose `to_json` is the command's `--json`, or a typed error. None of them
@@ -18,6 +18,7 @@ pub mod import;
 #[cfg(target_os = "linux")]
 pub mod live;
 pub mod model_check;
+pub mod presets;
 pub mod review;
 pub mod run;
 pub mod stress;

@@ -4,25 +4,20 @@ mod scenarios;
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
-use std::time::Instant as WallInstant;
+use std::sync::OnceLock;
 
 use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, Table};
-use hms_evolve::proof::bootstrap::Interval;
-use hms_inputs::shell::quoted as word;
+use hms_inputs::shell::quoted;
 use hms_inputs::{Inputs, Paths};
-use hms_lab::comparison::{Better, Compared, pairs_min};
-use hms_lab::cost::with_largest_preset;
+use hms_lab::comparison::{Better, Compared};
+use hms_lab::presets::{self, Event, Ranking, Size, chosen, compared_in};
 use hms_machine::Seed;
-use hms_stack::Configuration;
 use hms_study::presets::{
-    DEFAULT, FALLBACKS, FIRST, Harm, OFF, Preset, PresetError, Ranked, asked, causes, find_folder,
-    load_files, load_folder, objective, ours, rank, unique,
+    DEFAULT, FALLBACKS, FIRST, Harm, OFF, Preset, PresetError, Ranked, asked, find_folder,
+    load_files, objective, unique,
 };
-use hms_study::statistics::Estimate;
-use hms_study::trials::{Step, measure_scenarios, met_by_all};
-use hms_trial::{DEFINITIONS, Definition, Detail, ObjectiveKind};
-use serde_json::{Map, Value, json};
+use hms_trial::{Detail, ObjectiveKind};
 
 use crate::built_in::{self, Kind};
 use crate::comparison::{difference_of, headed, mean, position};
@@ -136,9 +131,6 @@ impl Arguments {
     }
 }
 
-/// Presets whose main cause of harm is looked for; each takes one more run.
-const CAUSES_SHOWN: usize = 6;
-
 /// Wrong files of presets are invalid input.
 impl From<PresetError> for Failure {
     fn from(error: PresetError) -> Self {
@@ -146,15 +138,22 @@ impl From<PresetError> for Failure {
     }
 }
 
-/// The settings of the comparison, and its result.
-struct Ranking<'a> {
-    scenario: &'a Path,
-    inputs: Inputs,
-    objective: &'static Definition,
-    presets: Vec<Preset>,
-    seeds: Vec<Seed>,
-    ranked: Vec<Ranked>,
-    seconds: f64,
+impl From<presets::Error> for Failure {
+    fn from(error: presets::Error) -> Self {
+        use hms_lab::presets::Error;
+        match error {
+            Error::UnknownObjective(_)
+            | Error::UnknownPreset { .. }
+            | Error::Unreadable { .. }
+            | Error::NoScenarios { .. }
+            | Error::TooFewSeeds { .. } => Failure::Invalid(error.to_string()),
+            Error::Preset(error) => error.into(),
+            Error::Stack(error) => error.into(),
+            Error::TooLarge(error) => error.into(),
+            Error::Threads(message) => Failure::Failed(message),
+            Error::Stopped { .. } => Failure::Incomplete(error.to_string()),
+        }
+    }
 }
 
 /// Runs every preset on every seed and compares.
@@ -174,122 +173,97 @@ fn folder_near(scenario: &Path) -> Result<PathBuf, Failure> {
     }
 }
 
-/// The presets of a folder that take part.
-fn chosen(arguments: &Arguments, folder: &Path) -> Result<Vec<Preset>, Failure> {
-    let mut presets = load_folder(folder)?;
-    if arguments.only.is_empty() {
-        return Ok(presets);
+/// The presets that the flags name for one scenario, besides the default and `off`.
+fn others(arguments: &Arguments, scenario: &Path) -> Result<Vec<Preset>, Failure> {
+    let only = &arguments.only;
+    Ok(match (&arguments.stacks, arguments.stack_files()?.as_slice()) {
+        (Some(folder), files) => {
+            unique(chosen(folder, only)?.into_iter().chain(load_files(files)?).collect())?
+        }
+        (None, []) => chosen(&folder_near(scenario)?, only)?,
+        (None, files) => load_files(files)?,
+    })
+}
+
+/// Shows the progress of a comparison. The bar is cleared when the callback is dropped.
+fn show_progress(
+    quiet: bool,
+    time_limit: TimeLimit,
+    announce: impl Fn(Size) + Sync,
+) -> impl Fn(Event) + Sync {
+    let bar: OnceLock<CampaignBar> = OnceLock::new();
+    move |event: Event| match event {
+        Event::Expensive(expensive) => cost::report(expensive, quiet),
+        Event::Started(size) => {
+            if !quiet {
+                announce(size);
+            }
+            bar.get_or_init(|| {
+                CampaignBar::new("presets", size.millis, size.runs(), quiet).until(time_limit)
+            });
+        }
+        Event::Advanced(nanos) => {
+            if let Some(bar) = bar.get() {
+                bar.advance(nanos);
+            }
+        }
+        Event::RunEnded => {
+            if let Some(bar) = bar.get() {
+                bar.count();
+            }
+        }
+        Event::Measured => interrupt::finish(),
     }
-    if let Some(name) =
-        arguments.only.iter().find(|name| !presets.iter().any(|preset| preset.name == **name))
-    {
-        let known: Vec<&str> = presets.iter().map(|preset| preset.name.as_str()).collect();
-        return Err(Failure::Invalid(format!(
-            "{} has no preset `{name}`: --only takes some of {}",
-            folder.display(),
-            known.join(", ")
-        )));
-    }
-    presets.retain(|preset| arguments.only.contains(&preset.name));
-    Ok(presets)
 }
 
 fn rank_presets(arguments: &Arguments, scenario: &Path) -> Result<(), Failure> {
-    let objective = objective(&arguments.objective).ok_or_else(|| {
-        let known: Vec<_> = DEFINITIONS.iter().map(|definition| definition.name).collect();
-        Failure::Invalid(format!(
-            "no objective is called `{}`: --objective takes one of {}",
-            arguments.objective,
-            known.join(", ")
-        ))
-    })?;
-    let seeds = arguments.seeds();
+    let options = presets::Options {
+        scenario: scenario.to_owned(),
+        objective: presets::objective_named(&arguments.objective)?,
+        seeds: arguments.seeds(),
+        // Scripts get `seeds_needed`, and may want the means alone.
+        allows_few_seeds: arguments.anyway || arguments.json || arguments.csv,
+        jobs: arguments.jobs.map_or(0, usize::from),
+    };
     let file = built_in::find(Kind::Scenario, scenario)?;
     let paths = Paths { scenario: &file, stack: None, overrides: &arguments.overrides };
-    let inputs = Inputs::load(&paths, seeds[0], Detail::Changes)?;
-    let mut presets = ours().to_vec();
-    presets.extend(match (&arguments.stacks, arguments.stack_files()?.as_slice()) {
-        (Some(folder), files) => {
-            unique(chosen(arguments, folder)?.into_iter().chain(load_files(files)?).collect())?
-        }
-        (None, []) => chosen(arguments, &folder_near(&file)?)?,
-        (None, files) => load_files(files)?,
-    });
-    hms_study::presets::check(&presets, inputs.stated_scenario())?;
-    let needed = seeds_needed(presets.len(), objective);
-    // Scripts get `seeds_needed`, and may want the means alone.
-    if seeds.len() < needed && !(arguments.anyway || arguments.json || arguments.csv) {
-        return Err(Failure::Invalid(format!(
-            "{} seeds are too few for a significant result with {} presets: use --seeds {needed}, \
-             compare fewer presets (--only), or add --anyway to see the means",
-            seeds.len(),
-            presets.len()
-        )));
-    }
-    cost::check(
-        [&with_largest_preset(&inputs, &presets)],
-        presets.len() * seeds.len(),
-        arguments.jobs.unwrap_or(0),
-        arguments.quiet,
-    )?;
+    let inputs = Inputs::load(&paths, options.seeds[0], Detail::Changes)?;
+    let others = others(arguments, &file)?;
+
     interrupt::listen()?;
-    let began = WallInstant::now();
     let time_limit = TimeLimit::new(&arguments.time);
-    let trials = presets.len() * seeds.len();
-    let simulated = inputs.scenario().run.duration.as_nanos() / 1_000_000 * trials as u64;
-    if !arguments.quiet {
-        output::message(&format!(
-            "{} presets on {} seeds: {trials} runs",
-            presets.len(),
-            seeds.len()
-        ));
-        if seeds.len() < needed {
+    let announce = |size: Size| {
+        let runs = size.runs();
+        output::message(&format!("{} presets on {} seeds: {runs} runs", size.presets, size.seeds));
+        let needed = presets::seeds_needed(size.presets, options.objective);
+        if size.seeds < needed {
             output::message(&format!(
                 "a significant result with this many presets needs --seeds {needed} or more"
             ));
         }
-    }
-    let results = {
-        let bar = CampaignBar::new("presets", simulated, trials, arguments.quiet).until(time_limit);
-        let watch = |step: Step| {
-            match step {
-                Step::Advanced(nanos) => bar.advance(nanos),
-                Step::Ended => bar.count(),
-            }
-            time_limit.should_continue()
-        };
-        let stacks: Vec<Configuration> =
-            presets.iter().map(|preset| preset.stack.clone()).collect();
-        let jobs = arguments.jobs.map_or(0, usize::from);
-        measure_scenarios(std::slice::from_ref(&inputs), &stacks, &seeds, jobs, &watch)
-            .map_err(Failure::Failed)?
-            .remove(0)
     };
-    interrupt::finish();
-    let (finished, measured) = met_by_all(&results);
-    if finished.is_empty() {
-        return Err(time_limit
-            .failure(": no seed has been run with every preset yet; --only takes fewer presets"));
-    }
-    let planned = seeds.len();
-    let seeds: Vec<Seed> = finished.into_iter().map(|place| seeds[place]).collect();
-    let ranked = rank(&presets, &seeds, &measured, objective);
-    let ranking = Ranking {
-        scenario,
-        inputs,
-        objective,
-        presets,
-        seeds,
-        ranked,
-        seconds: began.elapsed().as_secs_f64(),
+    let outcome = {
+        let show = show_progress(arguments.quiet, time_limit, announce);
+        presets::run(&inputs, &others, &options, &show, &|| !time_limit.should_continue())
     };
+    let ranking = match outcome {
+        Err(presets::Error::Stopped { .. }) => {
+            return Err(time_limit.failure(
+                ": no seed has been run with every preset yet; --only takes fewer presets",
+            ));
+        }
+        outcome => outcome?,
+    };
+
     if arguments.json {
-        output::print_json(&ranking.report())?;
+        output::print_json(&ranking.to_json())?;
     } else if arguments.csv {
-        output::print(&ranking.rows())?;
+        output::print(&ranking.to_csv())?;
     } else {
-        output::print(&(ranking.table() + &ranking.harm()))?;
+        output::print(&(table(&ranking) + &harm(&ranking)))?;
     }
+
+    let planned = options.seeds.len();
     if ranking.seeds.len() < planned {
         let finished = ranking.seeds.len();
         time_limit.ended_early(&format!(
@@ -298,229 +272,122 @@ fn rank_presets(arguments: &Arguments, scenario: &Path) -> Result<(), Failure> {
     }
     let failed: usize = ranking.ranked.iter().map(|found| found.failures.len()).sum();
     if failed > 0 {
+        let trials = ranking.presets.len() * planned;
         return Err(Failure::TrialsFailed(format!(
             "{failed} of {trials} runs failed: {}",
-            ranking.first_failure()
+            first_failure(&ranking)
         )));
     }
     if !arguments.quiet && !arguments.json && !arguments.csv {
-        output::next("", &ranking.useful_next());
+        output::next("", &useful_next(&ranking));
     }
     Ok(())
 }
 
-impl Ranking<'_> {
-    fn preset(&self, found: &Ranked) -> &Preset {
-        &self.presets[found.preset]
-    }
-
-    /// The commands that are useful next: the best of the others beside the default.
-    fn useful_next(&self) -> Vec<String> {
-        let mut others = self
-            .ranked
-            .iter()
-            .map(|found| self.preset(found))
-            .filter(|preset| ![DEFAULT, OFF].contains(&preset.name.as_str()));
-        let stack = others
-            .next()
-            .and_then(|preset| preset.path.as_deref())
-            .map_or_else(|| OFF.to_owned(), built_in::argument);
-        vec![format!("hms compare {} --stack {DEFAULT} --stack {stack}", word(self.scenario))]
-    }
-
-    fn first_failure(&self) -> String {
-        let first = self.ranked.iter().find_map(|found| Some((found, found.failures.first()?)));
-        first.map_or_else(String::new, |(found, (seed, reason))| {
-            format!("{} on seed {}: {reason}", self.preset(found).name, seed.0)
-        })
-    }
-
-    fn seeds_needed(&self) -> usize {
-        seeds_needed(self.presets.len(), self.objective)
-    }
-
-    fn table(&self) -> String {
-        let mut shown = asked(self.objective);
-        if self.inputs.scenario().has_writes() {
-            shown.extend(
-                Some(ObjectiveKind::DuplicateWrites.definition())
-                    .filter(|duplicates| duplicates.name != self.objective.name),
-            );
-        }
-        let mut table = Table::new();
-        let mut head = vec![String::new(), "preset".to_owned()];
-        head.extend(shown.iter().map(|objective| headed(objective)));
-        let fallbacks = objective(FALLBACKS).expect("objectives are defined");
-        head.extend([
-            "fallback\nresponses".to_owned(),
-            format!("Δ {}", self.objective.name),
-            "worse than the default in".to_owned(),
-        ]);
-        table.load_style(NOTHING).set_header(head);
-        for (rank, found) in self.ranked.iter().enumerate() {
-            let name = &self.preset(found).name;
-            let mut row = vec![(rank + 1).to_string(), name.clone()];
-            row.extend(
-                shown.iter().map(|objective| mean(found.means[position(objective)], objective)),
-            );
-            row.push(mean(found.means[position(fallbacks)], fallbacks));
-            row.push(compared_in(found, self.objective).map_or_else(String::new, difference));
-            row.push(verdict(name, found));
-            table.add_row(row);
-        }
-        for column in 2..4 + shown.len() {
-            if let Some(column) = table.column_mut(column) {
-                column.set_cell_alignment(CellAlignment::Right);
-            }
-        }
-        let scenario = &self.inputs.scenario().name;
-        let size = format!(
-            "{} presets × {} seeds  {:.1} s",
-            self.presets.len(),
-            self.seeds.len(),
-            self.seconds
-        );
-        let mut text =
-            format!("{}  {size}\n\n{}\n\n", paint(Style::Strong, scenario), table.trim_fmt());
-        let better = if self.objective.maximise { "higher" } else { "lower" };
-        let legend = format!(
-            "best first by {} ({better} is better); ±: 95 % interval of the mean\nΔ and the last \
-             column: difference to `{DEFAULT}` on the same seeds, with the 95 % interval of its test\n!: \
-             significant (permutation test, p ≤ 0.05, corrected for {} comparisons){}",
-            self.objective.name,
-            (self.presets.len() - 1) * shown.len(),
-            if self.seeds.len() < self.seeds_needed() {
-                format!(
-                    "\nFewer than {} seeds cannot give a significant result: raise --seeds",
-                    self.seeds_needed()
-                )
-            } else {
-                String::new()
-            }
-        );
-        let _ = writeln!(text, "{}", paint(Style::Dim, &legend));
-        text
-    }
-
-    /// For each harmful preset: the objectives that are worse, and the likely cause.
-    fn harm(&self) -> String {
-        let hurting: Vec<&Ranked> = self
-            .ranked
-            .iter()
-            .filter(|found| found.harm() == Some(Harm::Significant))
-            .take(CAUSES_SHOWN)
-            .collect();
-        let stacks: Vec<Configuration> =
-            hurting.iter().map(|found| self.preset(found).stack.clone()).collect();
-        if hurting.is_empty() {
-            return String::new();
-        }
-        let mut text = format!("\nLikely causes, from one more run on seed {}:\n", self.seeds[0].0);
-        for (found, cause) in
-            hurting.iter().zip(causes(&self.inputs, &stacks, &|| !interrupt::is_requested()))
-        {
-            let objectives: Vec<&str> =
-                found.hurts.iter().map(|hurt| hurt.objective.name).collect();
-            let why = cause.map_or_else(String::new, |cause| {
-                let parameter =
-                    cause.parameter.map_or_else(String::new, |parameter| format!(" ({parameter})"));
-                format!(
-                    "; {} more requests fail than with the default, at {}: {}{parameter}",
-                    cause.more,
-                    cause.service,
-                    reason_text(&cause.reason)
-                )
-            });
-            let _ = writeln!(text, "  {}: {}{why}", self.preset(found).name, objectives.join(", "));
-        }
-        text
-    }
-
-    fn rows(&self) -> String {
-        let mut text =
-            "rank,preset,objective,unit,count,mean,low,high,difference,difference_low,difference_high,p_corrected,hurts\n"
-                .to_owned();
-        for (rank, found) in self.ranked.iter().enumerate() {
-            for (place, definition) in DEFINITIONS.iter().enumerate() {
-                let number =
-                    |value: Option<f64>| value.map_or_else(String::new, |value| value.to_string());
-                let compared = compared_in(found, definition);
-                let [own, other] = [
-                    ends(found.means[place]),
-                    ends_of(compared.and_then(|compared| compared.difference)),
-                ]
-                .map(|ends| ends.map(number).join(","));
-                let p = number(compared.map(|compared| compared.p_corrected));
-                let hurts = found.hurts.iter().any(|hurt| hurt.objective.name == definition.name);
-                let name = &self.preset(found).name;
-                let count = found.means[place].map_or(0, |mean| mean.count);
-                let unit = definition.unit.symbol();
-                let _ = writeln!(
-                    text,
-                    "{},{},{},{unit},{count},{own},{other},{p},{hurts}",
-                    rank + 1,
-                    quoted(name),
-                    definition.name
-                );
-            }
-        }
-        text
-    }
-
-    fn report(&self) -> Value {
-        let preset = |found: &Ranked| {
-            let failure = |(seed, reason): &(Seed, String)| json!({ "seed": seed.0, "seed_text": seed.0.to_string(), "reason": reason });
-            let objectives: Map<String, Value> = DEFINITIONS
-                .iter()
-                .enumerate()
-                .map(|(place, definition)| {
-                    let [mean, low, high] = ends(found.means[place]);
-                    let compared = compared_in(found, definition);
-                    let [difference, difference_low, difference_high] = ends_of(compared.and_then(|compared| compared.difference));
-                    let value = json!({
-                        "unit": definition.unit.symbol(), "count": found.means[place].map_or(0, |mean| mean.count),
-                        "mean": mean, "low": low, "high": high,
-                        "difference": difference, "difference_low": difference_low, "difference_high": difference_high,
-                        "p": compared.map(|compared| compared.p), "p_corrected": compared.map(|compared| compared.p_corrected),
-                    });
-                    (definition.name.to_owned(), value)
-                })
-                .collect();
-            let hurt = |hurt: &hms_study::presets::Hurt| {
-                let [difference, low, high] = ends_of(hurt.difference);
-                json!({ "objective": hurt.objective.name, "difference": difference, "low": low, "high": high })
-            };
-            json!({
-                "name": self.preset(found).name,
-                "file": self.preset(found).path.as_ref().map(|path| path.display().to_string()),
-                "measured": found.measured,
-                "failures": found.failures.iter().map(failure).collect::<Vec<_>>(),
-                "objectives": objectives,
-                "hurts": found.hurts.iter().map(hurt).collect::<Vec<_>>(),
-                "verdict": found.harm().map(|harm| match harm {
-                    Harm::Significant => "hurts",
-                    Harm::Excluded => "does not hurt",
-                    Harm::Inconclusive => "not shown",
-                }),
-            })
-        };
-        json!({
-            "scenario": self.scenario.display().to_string(),
-            "seeds": self.seeds.iter().map(|seed| seed.0).collect::<Vec<_>>(),
-            "seeds_text": hms_inputs::seeds::texts(&self.seeds),
-            "seeds_needed": self.seeds_needed(),
-            "objective": self.objective.name,
-            "default": DEFAULT,
-            "wall_seconds": self.seconds,
-            "presets": self.ranked.iter().map(preset).collect::<Vec<_>>(),
-        })
-    }
+/// The commands that are useful next: the best of the others beside the default.
+fn useful_next(ranking: &Ranking) -> Vec<String> {
+    let mut others = ranking
+        .ranked
+        .iter()
+        .map(|found| ranking.preset(found))
+        .filter(|preset| ![DEFAULT, OFF].contains(&preset.name.as_str()));
+    let stack = others
+        .next()
+        .and_then(|preset| preset.path.as_deref())
+        .map_or_else(|| OFF.to_owned(), built_in::argument);
+    vec![format!("hms compare {} --stack {DEFAULT} --stack {stack}", quoted(&ranking.scenario))]
 }
 
-/// The fewest seeds that can give a significant result with this many presets, the default
-/// included.
-fn seeds_needed(presets: usize, objective: &Definition) -> usize {
-    pairs_min((presets - 1) * asked(objective).len())
+fn first_failure(ranking: &Ranking) -> String {
+    let first = ranking.ranked.iter().find_map(|found| Some((found, found.failures.first()?)));
+    first.map_or_else(String::new, |(found, (seed, reason))| {
+        format!("{} on seed {}: {reason}", ranking.preset(found).name, seed.0)
+    })
+}
+
+fn table(ranking: &Ranking) -> String {
+    let mut shown = asked(ranking.objective);
+    if ranking.inputs.scenario().has_writes() {
+        shown.extend(
+            Some(ObjectiveKind::DuplicateWrites.definition())
+                .filter(|duplicates| duplicates.name != ranking.objective.name),
+        );
+    }
+    let mut table = Table::new();
+    let mut head = vec![String::new(), "preset".to_owned()];
+    head.extend(shown.iter().map(|objective| headed(objective)));
+    let fallbacks = objective(FALLBACKS).expect("objectives are defined");
+    head.extend([
+        "fallback\nresponses".to_owned(),
+        format!("Δ {}", ranking.objective.name),
+        "worse than the default in".to_owned(),
+    ]);
+    table.load_style(NOTHING).set_header(head);
+    for (rank, found) in ranking.ranked.iter().enumerate() {
+        let name = &ranking.preset(found).name;
+        let mut row = vec![(rank + 1).to_string(), name.clone()];
+        row.extend(shown.iter().map(|objective| mean(found.means[position(objective)], objective)));
+        row.push(mean(found.means[position(fallbacks)], fallbacks));
+        row.push(compared_in(found, ranking.objective).map_or_else(String::new, difference));
+        row.push(verdict(name, found));
+        table.add_row(row);
+    }
+    for column in 2..4 + shown.len() {
+        if let Some(column) = table.column_mut(column) {
+            column.set_cell_alignment(CellAlignment::Right);
+        }
+    }
+    let scenario = &ranking.inputs.scenario().name;
+    let size = format!(
+        "{} presets × {} seeds  {:.1} s",
+        ranking.presets.len(),
+        ranking.seeds.len(),
+        ranking.seconds
+    );
+    let mut text =
+        format!("{}  {size}\n\n{}\n\n", paint(Style::Strong, scenario), table.trim_fmt());
+    let better = if ranking.objective.maximise { "higher" } else { "lower" };
+    let legend = format!(
+        "best first by {} ({better} is better); ±: 95 % interval of the mean\nΔ and the last \
+         column: difference to `{DEFAULT}` on the same seeds, with the 95 % interval of its test\n!: \
+         significant (permutation test, p ≤ 0.05, corrected for {} comparisons){}",
+        ranking.objective.name,
+        (ranking.presets.len() - 1) * shown.len(),
+        if ranking.seeds.len() < ranking.seeds_needed() {
+            format!(
+                "\nFewer than {} seeds cannot give a significant result: raise --seeds",
+                ranking.seeds_needed()
+            )
+        } else {
+            String::new()
+        }
+    );
+    let _ = writeln!(text, "{}", paint(Style::Dim, &legend));
+    text
+}
+
+/// For each harmful preset: the objectives that are worse, and the likely cause.
+fn harm(ranking: &Ranking) -> String {
+    let hurting = ranking.likely_causes(&interrupt::is_requested);
+    if hurting.is_empty() {
+        return String::new();
+    }
+    let mut text = format!("\nLikely causes, from one more run on seed {}:\n", ranking.seeds[0].0);
+    for (found, cause) in hurting {
+        let objectives: Vec<&str> = found.hurts.iter().map(|hurt| hurt.objective.name).collect();
+        let why = cause.map_or_else(String::new, |cause| {
+            let parameter =
+                cause.parameter.map_or_else(String::new, |parameter| format!(" ({parameter})"));
+            format!(
+                "; {} more requests fail than with the default, at {}: {}{parameter}",
+                cause.more,
+                cause.service,
+                reason_text(&cause.reason)
+            )
+        });
+        let _ = writeln!(text, "  {}: {}{why}", ranking.preset(found).name, objectives.join(", "));
+    }
+    text
 }
 
 /// The objectives in which a preset is worse than the default, and by how much.
@@ -545,33 +412,10 @@ fn verdict(name: &str, found: &Ranked) -> String {
     }
 }
 
-/// The comparison with the default in an objective, where there is one.
-fn compared_in<'a>(found: &'a Ranked, objective: &Definition) -> Option<&'a Compared> {
-    found.compared.iter().find(|compared| compared.objective.name == objective.name)
-}
-
 /// A difference with its interval, marked if it is significant.
 fn difference(compared: &Compared) -> String {
     let mark = if [Better::First, Better::Second].contains(&compared.better) { " !" } else { "" };
     compared
         .difference
         .map_or_else(String::new, |found| difference_of(found, compared.objective.unit) + mark)
-}
-
-fn ends_of(found: Option<Interval>) -> [Option<f64>; 3] {
-    [found.map(|found| found.estimate), found.map(|found| found.low), found.map(|found| found.high)]
-}
-
-/// Mean and the ends of its interval.
-fn ends(found: Option<Estimate>) -> [Option<f64>; 3] {
-    let interval = found.and_then(|found| found.interval());
-    [found.map(|found| found.mean), interval.map(|ends| ends.0), interval.map(|ends| ends.1)]
-}
-
-fn quoted(name: &str) -> String {
-    if name.contains([',', '"', '\n']) {
-        format!("\"{}\"", name.replace('"', "\"\""))
-    } else {
-        name.to_owned()
-    }
 }
