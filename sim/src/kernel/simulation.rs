@@ -205,9 +205,6 @@ impl<M: Model> Simulation<M> {
     /// Like [`run`](Self::run), asking `should_stop` at the start and every 256 events, with
     /// simulated time and events so far. This is where a caller that has a clock limits wall time;
     /// the kernel has none.
-    ///
-    /// # Errors
-    /// See [`RunError`].
     pub fn run_interruptible(
         &mut self,
         limits: &Limits,

@@ -39,18 +39,12 @@ pub fn remove(file: &Path) -> Result<(), FileError> {
 
 /// Writes `bytes` to `path`, whose folders are made: first under a temporary name beside it, which
 /// is then renamed. What was there before is replaced, and left as it was on an error.
-///
-/// # Errors
-/// [`FileError`].
 pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), FileError> {
     replace_all(&[(path, bytes)])
 }
 
 /// As [`replace`], for files that belong together. None is renamed before all are written, so a
 /// full disk leaves them all as they were.
-///
-/// # Errors
-/// [`FileError`].
 pub fn replace_all(files: &[(&Path, &[u8])]) -> Result<(), FileError> {
     let partials: Vec<PathBuf> =
         files.iter().map(|(path, _)| partial_path(path)).collect::<Result<_, _>>()?;

@@ -85,9 +85,6 @@ pub struct Inputs {
 
 impl Inputs {
     /// Reads scenario and stack from files.
-    ///
-    /// # Errors
-    /// [`InputError`].
     pub fn load(paths: &Paths<'_>, seed: Seed, detail: Detail) -> Result<Inputs, InputError> {
         let file = paths.scenario.display().to_string();
         let folder = paths.scenario.parent().unwrap_or(Path::new(""));
@@ -116,9 +113,6 @@ impl Inputs {
     }
 
     /// Takes scenario and stack from stored texts.
-    ///
-    /// # Errors
-    /// [`InputError`].
     pub fn from_texts(texts: Texts, seed: Seed, detail: Detail) -> Result<Inputs, InputError> {
         let stored = |name: &str| {
             let found = texts.files.iter().find(|file| file.name == name);
@@ -135,9 +129,6 @@ impl Inputs {
     /// Takes scenario and stack from the texts of an editor; files that the scenario refers to are
     /// looked for in `folder`. Mistakes are reported for the file [`EDITED_SCENARIO`] or
     /// [`EDITED_STACK`].
-    ///
-    /// # Errors
-    /// [`InputError`].
     pub fn from_edited(
         scenario: &str,
         stack: &str,
@@ -149,9 +140,6 @@ impl Inputs {
     }
 
     /// The same where each text has a folder of its own, to which its paths are relative.
-    ///
-    /// # Errors
-    /// [`InputError`].
     pub fn from_edited_in(
         (scenario, folder): (&str, &Path),
         (stack, stack_folder): (&str, &Path),
@@ -220,9 +208,6 @@ impl Inputs {
     }
 
     /// The same with other values of the scenario: path and TOML value.
-    ///
-    /// # Errors
-    /// [`InputError`].
     pub fn with_values(&self, overrides: &[(String, String)]) -> Result<Inputs, InputError> {
         let scenario = changed(EDITED_SCENARIO, self.scenario_text.to_string(), overrides)?;
         Inputs::from_texts(
@@ -348,9 +333,6 @@ fn stack_for(scenario: &Scenario, text: StackText) -> Result<Configuration, Inpu
 }
 
 /// A stack with those of some [`Paths::overrides`] that concern it. Messages call it `name`.
-///
-/// # Errors
-/// [`InputError`].
 pub fn stack_with_values(
     name: &str,
     stack: Configuration,

@@ -43,9 +43,6 @@ const DECODED: u64 = 10;
 /// returns false to stop it.
 ///
 /// The calling process becomes a subreaper, so that it can reap the agents of hosts that it kills.
-///
-/// # Errors
-/// [`LiveError`].
 pub fn run(
     spec: &RunSpec,
     program: &Program,
@@ -56,9 +53,6 @@ pub fn run(
 }
 
 /// As [`run`], and passes each alert to `on_alert` when a node sends it.
-///
-/// # Errors
-/// [`LiveError`].
 pub fn run_with_alerts(
     spec: &RunSpec,
     program: &Program,

@@ -151,9 +151,6 @@ impl Registry {
     }
 
     /// The counter with this name and these labels; it begins at 0. Its name ends with `_total`.
-    ///
-    /// # Errors
-    /// [`RegistryError`].
     pub fn counter(
         &mut self,
         name: &str,
@@ -172,9 +169,6 @@ impl Registry {
     }
 
     /// The gauge with this name and these labels; it begins at 0.
-    ///
-    /// # Errors
-    /// [`RegistryError`].
     pub fn gauge(&mut self, name: &str, labels: &[(&str, &str)]) -> Result<GaugeId, RegistryError> {
         let new = |registry: &mut Registry| {
             registry.gauges.push(0.0);
@@ -190,9 +184,6 @@ impl Registry {
 
     /// The histogram with this name and these labels. By convention, the name ends with the unit:
     /// `_seconds`, `_bytes`.
-    ///
-    /// # Errors
-    /// [`RegistryError`].
     pub fn histogram(
         &mut self,
         name: &str,

@@ -82,9 +82,6 @@ impl Cache {
 
     /// Whether this program may continue the log at `path`. It may if the log is empty, incomplete
     /// in its head, or missing.
-    ///
-    /// # Errors
-    /// [`FileError`].
     pub fn fits(path: &Path, program: &ProgramId) -> Result<bool, FileError> {
         let head = head(program);
         Ok(head.starts_with(&beginning(path, head.len())?))
@@ -92,18 +89,12 @@ impl Cache {
 
     /// Whether the file at `path` is a log of any program. An empty file, or one with an incomplete
     /// mark, counts as a log.
-    ///
-    /// # Errors
-    /// [`FileError`].
     pub fn is_log(path: &Path) -> Result<bool, FileError> {
         Ok(MARK.starts_with(&beginning(path, MARK.len())?))
     }
 
     /// The cache with the log at `path`, which is created if it is missing. A log that does not fit
     /// is set aside first.
-    ///
-    /// # Errors
-    /// [`FileError`].
     pub fn open(path: &Path, program: &ProgramId) -> Result<Cache, FileError> {
         if !Cache::fits(path, program)? {
             std::fs::rename(path, name_aside(path)).map_err(FileError::new("rename", path))?;

@@ -31,9 +31,6 @@ pub struct Runner {
 impl Runner {
     /// A runner with `jobs` threads of its own; for 0, as many as `RAYON_NUM_THREADS` says, else
     /// one per core.
-    ///
-    /// # Errors
-    /// [`ThreadError`].
     pub fn new(jobs: usize) -> Result<Runner, ThreadError> {
         let pool = ThreadPoolBuilder::new().num_threads(jobs).build().map_err(ThreadError)?;
         Ok(Runner { pool: Some(Arc::new(pool)) })

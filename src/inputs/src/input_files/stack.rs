@@ -103,9 +103,6 @@ impl StackSource {
     }
 
     /// Reads it with all that it extends.
-    ///
-    /// # Errors
-    /// [`InputError`].
     pub fn read(&self) -> Result<StackFiles, InputError> {
         read_stack_text(self.text()?)
     }
@@ -118,9 +115,6 @@ impl From<StackError> for InputError {
 }
 
 /// The stack configuration of a file.
-///
-/// # Errors
-/// [`InputError`].
 pub fn read_stack(path: &Path) -> Result<Configuration, InputError> {
     Ok(StackSource::File(path.to_owned()).read()?.configuration().clone())
 }

@@ -106,9 +106,6 @@ pub struct RunMetrics {
 
 impl RunMetrics {
     /// Runs a trial and reads its nodes.
-    ///
-    /// # Errors
-    /// [`MetricsError`].
     pub fn of_run(
         inputs: &Inputs,
         sampling: Sampling,
@@ -120,9 +117,6 @@ impl RunMetrics {
 
     /// Simulates the inputs of a stored run. See [`RunMetrics::recomputed_from`] for whether that
     /// gave the stored run.
-    ///
-    /// # Errors
-    /// [`MetricsError`].
     pub fn of_folder(
         folder: &Path,
         sampling: Sampling,
@@ -156,9 +150,6 @@ impl RunMetrics {
 
     /// Reads the run of a session from its first instant on, so that of a fork from where it parts.
     /// The session is left at that instant.
-    ///
-    /// # Errors
-    /// [`MetricsError`].
     pub fn of_session(
         session: &mut Session,
         watch: &mut Watch<'_>,

@@ -180,9 +180,6 @@ impl Chronicle {
     }
 
     /// Reads it from the folder of a run. Every file is checked against the manifest.
-    ///
-    /// # Errors
-    /// [`ChronicleError`].
     pub fn read(folder: &Path) -> Result<Chronicle, ChronicleError> {
         let results = hms_results::read(folder)?;
         let inputs = replay::stored_inputs(&results)?;

@@ -96,9 +96,6 @@ pub enum ForkError {
 impl Session {
     /// A run that shares the past of this one, whose chronicle is given, up to `at`, and then
     /// continues as `fork` says.
-    ///
-    /// # Errors
-    /// [`ForkError`].
     pub fn fork(
         &mut self,
         chronicle: &Chronicle,

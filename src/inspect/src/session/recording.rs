@@ -128,9 +128,6 @@ impl Present {
 
 impl Session {
     /// Runs a trial again from its inputs, as [`Recording`] does, in `pieces` pieces.
-    ///
-    /// # Errors
-    /// [`RunError`].
     pub fn again(
         inputs: &Inputs,
         pieces: u64,

@@ -18,9 +18,6 @@ use super::{AdviceError, Known, Pages, StatedFacts, USUAL_ROUND_TRIPS, check_vot
 const VOTERS: usize = 3;
 
 /// Reads the pages of members. Those that were not measured are taken to be like the others.
-///
-/// # Errors
-/// [`AdviceError`].
 pub fn from_metrics(pages: Pages<'_>, stated: StatedFacts) -> Result<Known, AdviceError> {
     let all = |paths: &[std::path::PathBuf]| -> Result<Vec<Page>, AdviceError> {
         let mut pages = Vec::new();

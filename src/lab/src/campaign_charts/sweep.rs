@@ -38,9 +38,6 @@ pub fn sweep_charts(folder: &Path) -> Result<Vec<NamedChart>, SweepError> {
 }
 
 /// The same with chosen axes.
-///
-/// # Errors
-/// [`ChartError`].
 pub fn sweep_charts_with(folder: &Path, axes: &Axes) -> Result<Vec<NamedChart>, ChartError> {
     let layout = Layout::read(folder)?;
     let table = Columns::read(&folder.join(CONFIGURATIONS)).map_err(SweepError::from)?;

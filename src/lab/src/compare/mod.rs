@@ -198,9 +198,6 @@ fn known_objectives() -> String {
 }
 
 /// Runs both stacks on the same seeds, and compares them. Nothing is written.
-///
-/// # Errors
-/// [`Error`].
 pub fn run(
     inputs: &Inputs,
     stacks: &[Preset; 2],

@@ -147,9 +147,6 @@ impl Side {
 }
 
 /// The side that a folder of results holds; `FOLDER@N` names a configuration of a campaign.
-///
-/// # Errors
-/// [`SideError`].
 pub fn open(named: &str) -> Result<Side, SideError> {
     let whole = Path::new(named);
     let (folder, number) = match named.rsplit_once(CONFIGURATION) {
@@ -294,9 +291,6 @@ fn meant(
 }
 
 /// The stack configuration of a file, or the winner of a search's folder, with its name.
-///
-/// # Errors
-/// [`SideError`].
 pub fn stack(path: &Path) -> Result<Preset, SideError> {
     let file = stack_file(path)?;
     let stack = read_stack(&file)?;

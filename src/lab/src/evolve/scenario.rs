@@ -73,9 +73,6 @@ pub fn baseline_name(inputs: &Inputs, named: Option<&Path>) -> String {
 }
 
 /// Searches, compares the winner with the baseline on held-out seeds, and writes the report.
-///
-/// # Errors
-/// [`Error`].
 pub fn run(
     plan: &SearchPlan,
     options: &Options,
@@ -89,9 +86,6 @@ pub fn run(
 }
 
 /// Compares the algorithms that the plan's campaign lists. `count` is called after each search.
-///
-/// # Errors
-/// [`Error`].
 pub fn compare_algorithms(
     plan: &SearchPlan,
     options: &Options,
@@ -106,9 +100,6 @@ pub fn compare_algorithms(
 
 /// Confirms another point of a finished search's front, or some of its changes, on held-out seeds.
 /// That becomes the result in the folder.
-///
-/// # Errors
-/// [`Error`].
 pub fn pick(
     folder: &Path,
     pick: &Pick,

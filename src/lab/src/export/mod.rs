@@ -203,9 +203,6 @@ impl Outcome {
 }
 
 /// Exports the recommendation in the folder of `hms evolve SCENARIO`.
-///
-/// # Errors
-/// [`Error`].
 pub fn export(
     folder: &Path,
     options: &Options,
@@ -216,9 +213,6 @@ pub fn export(
 }
 
 /// Exports any confirmed changes. `folder` is only for the commands that messages propose.
-///
-/// # Errors
-/// [`Error`].
 pub fn export_changes(
     recommendation: &Recommendation,
     folder: &Path,

@@ -170,9 +170,6 @@ impl Outcome {
 
 /// Imports files and folders, which are recognized by their content. Overlays and charts are
 /// rendered, and `-` is standard input.
-///
-/// # Errors
-/// [`Error`].
 pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Outcome, Error> {
     if paths.is_empty() {
         return Err(Error::NoFiles);
@@ -322,9 +319,6 @@ fn read_system(
 
 /// Compares a scenario with the traces in files and folders, which are the share `sampling` of all
 /// requests.
-///
-/// # Errors
-/// [`model_check::Error`].
 pub fn check_model(
     inputs: &Inputs,
     traces: &[PathBuf],

@@ -113,9 +113,6 @@ impl Event {
 }
 
 /// The model in the file `scenario`, with the settings in some files.
-///
-/// # Errors
-/// [`Error`].
 pub fn with_files(
     model: Inputs,
     scenario: &Path,

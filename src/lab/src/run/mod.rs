@@ -82,9 +82,6 @@ pub enum Error {
 
 /// Simulates the inputs and writes the results. The folder is checked first, so that a long run is
 /// not lost to a wrong path.
-///
-/// # Errors
-/// [`Error`].
 pub fn run(
     inputs: &Inputs,
     options: &Options,

@@ -190,9 +190,6 @@ fn single(found: &[usize], prefix: &str) -> Result<usize, Error> {
 
 /// Repeats the run whose id begins with `only`, from the inputs in the folder of its sweep. With
 /// `keep`, it writes all its tables there. Returns its place, and how it has ended now.
-///
-/// # Errors
-/// [`Error`].
 pub fn repeat(
     stored: &Snapshot,
     only: &str,

@@ -93,9 +93,6 @@ pub struct Steps {
 
 impl Query {
     /// Reads a query.
-    ///
-    /// # Errors
-    /// [`QueryError`].
     pub fn parse(text: &str) -> Result<Self, QueryError> {
         let root = parse::parse(text).map_err(|wrong| wrong.within(text))?;
         Ok(Query { text: text.to_owned(), root })

@@ -65,9 +65,6 @@ pub enum HistogramError {
 impl Histogram {
     /// A histogram from pairs of a limit and the number of values up to there, in any order. The
     /// last limit is infinite.
-    ///
-    /// # Errors
-    /// [`HistogramError`].
     pub fn new(mut counts: Vec<(f64, f64)>) -> Result<Self, HistogramError> {
         counts.shared_sort_by(|one, other| one.0.total_cmp(&other.0));
         let makes_sense = |limit: f64, count: f64| limit > 0.0 && count >= 0.0 && count.is_finite();

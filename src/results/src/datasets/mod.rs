@@ -167,9 +167,6 @@ pub fn import(format: Format, path: &Path) -> Result<Imported, DatasetFileError>
 }
 
 /// Generates the data that a file of parameters describes.
-///
-/// # Errors
-/// [`DatasetFileError`].
 pub fn synthesise(
     parameters: &Path,
     model: Option<&str>,
@@ -199,9 +196,6 @@ pub fn to_text(data: &Imported) -> String {
 
 /// Writes a data set: canonical text, or for a trace Parquet if `path` ends so; beside a trace its
 /// metadata as `NAME.meta.json`. Returns the files.
-///
-/// # Errors
-/// [`DatasetFileError`].
 pub fn write(path: &Path, data: &Imported) -> Result<Vec<PathBuf>, DatasetFileError> {
     let parquet = path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("parquet"));
     let (what, ending) = match data {
@@ -233,9 +227,6 @@ pub fn write(path: &Path, data: &Imported) -> Result<Vec<PathBuf>, DatasetFileEr
 
 /// Reads a canonical trace, CSV (also packed) or Parquet, with the metadata beside it where there
 /// are any.
-///
-/// # Errors
-/// [`DatasetFileError`].
 pub fn read_trace(path: &Path) -> Result<FaultTrace, DatasetFileError> {
     let meta_path = meta_path(path);
     let meta = if meta_path.is_file() {

@@ -11,9 +11,6 @@ use super::{BATCH_ROWS, ExportError, Format};
 use crate::{ResultsError, check_table, decode};
 
 /// Writes the table in a file to `out`; gives the number of rows.
-///
-/// # Errors
-/// [`ExportError`].
 pub fn export_file(path: &Path, format: Format, out: &mut dyn Write) -> Result<u64, ExportError> {
     let open = || File::open(path).map_err(ResultsError::io("read", path));
     check_table(path)?;

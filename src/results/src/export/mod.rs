@@ -67,9 +67,6 @@ impl Format {
 }
 
 /// Writes a table of `results` to `out`; gives the number of rows.
-///
-/// # Errors
-/// [`ExportError`].
 pub fn export(
     results: &Results,
     table: Table,

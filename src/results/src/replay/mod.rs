@@ -65,9 +65,6 @@ pub enum ReplayError {
 }
 
 /// Replays the run stored in `folder`.
-///
-/// # Errors
-/// [`ReplayError`].
 pub fn replay(folder: &Path, watch: &mut Watch<'_>) -> Result<ReplayReport, ReplayError> {
     let results = Results::open(folder)?;
     let manifest = results.manifest().clone();

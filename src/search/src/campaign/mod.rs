@@ -108,9 +108,6 @@ pub struct CampaignPhase {
 }
 
 /// Reads an optimization campaign and all files that it names.
-///
-/// # Errors
-/// [`CampaignError`].
 pub fn load(path: &Path) -> Result<SearchCampaign, CampaignError> {
     resolve(path, read(path)?, None)
 }

@@ -241,9 +241,6 @@ impl Recommendation {
     }
 
     /// Reads the folder of a search of a scenario.
-    ///
-    /// # Errors
-    /// [`NoRecommendation`].
     pub fn read(folder: &Path) -> Result<Recommendation, NoRecommendation> {
         NoRecommendation::check(folder)?;
         let (mut stored, inputs) = Stored::read(folder)?;

@@ -32,9 +32,6 @@ const PLACES: [(Effect, Option<bool>, usize); 3] = [
 
 /// Runs a search on `jobs` threads (0: one per core). `watch` is called at every step of a trial,
 /// and returns false to stop.
-///
-/// # Errors
-/// [`StressError`].
 pub fn stress(
     problem: &StressProblem,
     jobs: usize,

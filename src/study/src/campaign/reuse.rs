@@ -55,9 +55,6 @@ impl Sweep<'_> {
     }
 
     /// Has those of the runs at `places` made again that failed. Returns how many these are.
-    ///
-    /// # Errors
-    /// [`SweepError`].
     pub fn forget_failed(&mut self, places: &[usize]) -> Result<usize, SweepError> {
         let mut failed = 0;
         for place in places {

@@ -119,9 +119,6 @@ impl Judged {
 impl Cases {
     /// Runs a stack and the baseline in all cases. A trial that fails only with the stack counts as
     /// if all requests had failed.
-    ///
-    /// # Errors
-    /// [`Stopped`].
     pub fn compare(&self, table: &Table<'_>, stack: &Configuration) -> Result<Judged, Stopped> {
         let changed = self.baseline.with_stack(stack_within(self.baseline.scenario(), stack));
         let rows = table.rows(&[self.baseline.clone(), changed], &self.seeds, self.size)?;
@@ -138,9 +135,6 @@ impl Cases {
 
     /// Compares a stack with the baseline in the `first` cases, and in more of them while some
     /// figure reaches a threshold without being significant (a group sequential test).
-    ///
-    /// # Errors
-    /// [`Stopped`].
     pub fn judge(
         &self,
         table: &Table<'_>,

@@ -129,9 +129,6 @@ impl<'g, 'a> Examination<'g, 'a> {
 
     /// The suspicions that are significant, or else those that are still open. Open ones of harm are
     /// always among them.
-    ///
-    /// # Errors
-    /// [`GridError`].
     pub fn run(&mut self) -> Result<Vec<(Suspicion, Test)>, GridError> {
         self.explore()?;
         self.repeat_harm_of_cones()?;
@@ -329,9 +326,6 @@ impl<'g, 'a> Examination<'g, 'a> {
 
     /// Tests on new cases whether the second side is worse. Unless it `is_thorough`, it takes only
     /// the first look.
-    ///
-    /// # Errors
-    /// [`GridError`].
     pub fn test(
         &mut self,
         sides: [Side; 2],
@@ -371,9 +365,6 @@ impl<'g, 'a> Examination<'g, 'a> {
     }
 
     /// Runs it, and returns each finding with all its cases.
-    ///
-    /// # Errors
-    /// [`GridError`].
     pub fn findings(&mut self) -> Result<Vec<Judged>, GridError> {
         let mut findings = Vec::new();
         for (suspicion, test) in self.run()? {

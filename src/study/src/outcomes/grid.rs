@@ -515,9 +515,6 @@ impl<'a> Grid<'a> {
 
     /// Runs the cases that each side still lacks. `wanted` lists sites, each with the number of
     /// cases that it should have in all.
-    ///
-    /// # Errors
-    /// [`GridError`].
     pub fn run(
         &mut self,
         sides: &[Side],

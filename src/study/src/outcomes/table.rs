@@ -70,9 +70,6 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 impl<'a> Table<'a> {
     /// A table with `jobs` threads (0: one per core). `watch` is called at every step of a trial,
     /// from any thread, and returns false to stop.
-    ///
-    /// # Errors
-    /// [`ThreadError`].
     pub fn new(
         cache: &'a Cache,
         jobs: usize,
@@ -162,9 +159,6 @@ impl<'a> Table<'a> {
     }
 
     /// The reading of each trial, or why the trial failed: a panic, or too many events.
-    ///
-    /// # Errors
-    /// [`Stopped`].
     pub fn read(
         &self,
         runs: &[Inputs],
@@ -224,9 +218,6 @@ impl<'a> Table<'a> {
     }
 
     /// The readings of several rows on the same seeds; the outer list is that of the rows.
-    ///
-    /// # Errors
-    /// [`Stopped`].
     pub fn rows(
         &self,
         rows: &[Inputs],
@@ -239,9 +230,6 @@ impl<'a> Table<'a> {
     }
 
     /// The same at full size, with only the objectives.
-    ///
-    /// # Errors
-    /// [`Stopped`].
     pub fn objectives(
         &self,
         rows: &[Inputs],

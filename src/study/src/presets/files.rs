@@ -53,9 +53,6 @@ pub fn find_folder(scenario: &Path) -> Result<PathBuf, PresetError> {
 }
 
 /// Every preset of a folder, by name. A file that is equal to our default is left out.
-///
-/// # Errors
-/// [`PresetError`].
 pub fn load_folder(folder: &Path) -> Result<Vec<Preset>, PresetError> {
     let read = |source| InputError::Read { path: folder.to_owned(), source };
     let entries =
@@ -85,9 +82,6 @@ pub fn load_folder(folder: &Path) -> Result<Vec<Preset>, PresetError> {
 }
 
 /// The presets of these files, in their order.
-///
-/// # Errors
-/// [`PresetError`].
 pub fn load_files(paths: &[PathBuf]) -> Result<Vec<Preset>, PresetError> {
     unique(paths.iter().map(|path| load_file(path)).collect::<Result<_, _>>()?)
 }

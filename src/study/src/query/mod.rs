@@ -61,9 +61,6 @@ pub struct QueryResult(DataFrame);
 
 impl Query {
     /// Runs it on a Parquet file.
-    ///
-    /// # Errors
-    /// [`QueryError`].
     pub fn of_file(&self, path: &Path) -> Result<QueryResult, QueryError> {
         check_table(path)?;
         let mut groups = Groups::default();
@@ -73,9 +70,6 @@ impl Query {
     }
 
     /// Runs it on the Parquet files of this name in stored batches of a plan.
-    ///
-    /// # Errors
-    /// [`QueryError`].
     pub fn of_plan(
         &self,
         folder: &PlanFolder,
@@ -150,9 +144,6 @@ impl Query {
 
 impl QueryResult {
     /// Writes it with all digits.
-    ///
-    /// # Errors
-    /// [`ExportError`].
     pub fn write(self, format: Format, out: &mut dyn Write) -> Result<(), ExportError> {
         write_table(self.0, format, out)
     }

@@ -204,9 +204,6 @@ pub enum ScorecardError {
 /// every attempt of a call, which is needed to measure reactions of breakers. A seed is run in
 /// every scenario before the next. `watch` returns false to stop; the scorecard is then that of the
 /// seeds that were run.
-///
-/// # Errors
-/// [`ScorecardError`].
 pub fn measure(
     scenarios: &[Inputs],
     seeds: u64,

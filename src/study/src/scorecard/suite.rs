@@ -78,9 +78,6 @@ impl Part {
 /// Runs the parts of the suite, each with at most `seeds_max` seeds, until their verdicts are
 /// decided or `watch` returns false. `jobs` is as in [`super::measure`], and `show` is told the
 /// part and the number of seeds before each round. The results are in the order of the parts.
-///
-/// # Errors
-/// [`ScorecardError`].
 pub fn measure(
     parts: &[(Part, Inputs)],
     seeds_max: usize,

@@ -69,9 +69,6 @@ struct Raw {
 }
 
 /// The members on a page; `file` names it in messages.
-///
-/// # Errors
-/// [`MetricsError`].
 pub fn read(file: &str, text: &str) -> Result<Vec<Member>, MetricsError> {
     let with_peers = |Page { member, .. }| {
         if member.peers.is_empty() {
@@ -84,9 +81,6 @@ pub fn read(file: &str, text: &str) -> Result<Vec<Member>, MetricsError> {
 }
 
 /// [`read`] with what each member says about its peers. A page may lack the round trips.
-///
-/// # Errors
-/// [`MetricsError`].
 pub fn read_pages(file: &str, text: &str) -> Result<Vec<Page>, MetricsError> {
     let text = text.trim_start_matches('\u{feff}');
     let starts_with_sample =

@@ -101,9 +101,6 @@ impl Testbed {
     /// Runs a valid candidate and the baseline in some of the [`Testbed::cases`]. With
     /// `other_conditions`, it also has to keep the limits without the scenario's faults, and to pass the
     /// hazards that the gate has found. The trials of the hazards come on top of the budget.
-    ///
-    /// # Errors
-    /// [`Stopped`].
     pub fn measure(
         &mut self,
         table: &Table<'_>,
@@ -135,9 +132,6 @@ impl Testbed {
     }
 
     /// Runs a valid candidate on the fresh seeds. That takes none of its trials.
-    ///
-    /// # Errors
-    /// [`Stopped`].
     pub fn judge(&self, table: &Table<'_>, candidate: &Candidate) -> Result<Judgement, Stopped> {
         Ok(self.on_fresh_seeds(table, candidate)?.0)
     }
