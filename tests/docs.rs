@@ -15,6 +15,7 @@ fn pages() -> Vec<(PathBuf, String)> {
     let mut paths =
         ["README.md", "CONTRIBUTING.md", "CHANGELOG.md"].map(|name| root().join(name)).to_vec();
     let folders = [
+        "src",
         "gui",
         "datasets",
         "notebooks",
