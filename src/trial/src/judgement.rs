@@ -1,7 +1,7 @@
 //! When one configuration is *worse* than another, when it does *harm*, and what a *collapse* is.
 //!
 //! Each is judged for one entry of the system and one kind of case, so neither a gain elsewhere nor
-//! the users of other services hide it. `docs/judgement.md` has the table.
+//! the users of other services hide it. `docs/faults.md` has the table.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::Entry;
 use crate::units::{percent, time_text};
 
-// These thresholds are a policy, chosen by hand. `docs/judgement.md` states them to users, so change
+// These thresholds are a policy, chosen by hand. `docs/faults.md` states them to users, so change
 // both together.
 
 /// To be worse, a rate must rise by this share of itself, and by one of the three amounts below.
