@@ -37,7 +37,7 @@ Examples:
 
 A false election replaces a leader that is alive. Their rate is estimated from the disk writes and round trips that the members \
 measured; the outage after a crash is simulated. The model assumes that a leader sends no heartbeat while it writes, and that stalls are \
-independent of each other. docs/elections.md explains the method and its limits.
+independent of each other. docs/coordination.md explains the method and its limits.
 
 --json prints one object: voters, members (null: a scenario), watched_s, leader_changes_seen, assumptions, false_elections_most, runs,
   finding (recommended, too_little_data, too_many_stalls or network_too_slow), election_least_ms (ten round trips),
