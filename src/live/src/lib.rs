@@ -37,6 +37,15 @@
 //! The crate is empty on systems other than Linux, which cannot end a stopped process together with
 //! its parent.
 //!
+//! # Your own service
+//!
+//! Implement [`Service`], and call [`enter`] at the start of `main`. Within a request,
+//! `Request::call` calls another service with the stack's balancing, breakers and retries.
+//! `Request::append` replicates a write.
+//!
+//! A request keeps its worker during that replication, so simulate such a service with
+//! `state.release_workers = false`. Faults that change a host's speed do not slow your code down.
+//!
 //! # Differences from the simulator
 //!
 //! - All hosts share the machine's cores and disk. Stated cores, disk speeds and memory are not

@@ -24,6 +24,17 @@
 //! distributions, and the interface between a node's software and the driver that runs it:
 //! [`Machine`], [`Input`], [`Effect`], [`Context`]. The crate is deterministic: it has no clock,
 //! thread, file, socket or environment. [`mod@format`] writes numbers for people.
+//!
+//! # Why sampling is our own code
+//!
+//! A seed must give the same trace hash in every build and on every platform. `rand_distr` cannot
+//! promise that. It computes with the `libm` crate until any crate in the build enables
+//! `num-traits/std`, as `polars` and `ndarray` do, and then with the platform's math library. The
+//! two differ in the last bit, so the same seed would give other log-normal samples in the
+//! simulator's tests than in `hms`.
+//!
+//! Our distributions therefore call a pinned version of `libm` directly, and `clippy.toml` bans
+//! `f64::ln` and its relatives in the deterministic crates.
 
 // A build of the whole workspace takes the unit tests from `tests/libraries`. A plain `cfg` would
 // hide the examples from rustdoc too.

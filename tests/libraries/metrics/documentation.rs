@@ -1,8 +1,9 @@
-//! What `docs/metrics.md` shows is what the crate does.
+//! What `docs/metrics.md` and the crate's documentation show is what the crate does.
 
 use hms_metrics::Query;
 
 const PAGE: &str = include_str!("../../../docs/metrics.md");
+const LIBRARY: &str = include_str!("../../../src/metrics/src/lib.rs");
 const EXAMPLE: &str = include_str!("../../../src/metrics/examples/service.rs");
 
 /// The code blocks of a language.
@@ -26,10 +27,11 @@ fn every_query_of_the_page_can_be_read() {
 }
 
 #[test]
-fn the_code_of_the_page_is_part_of_the_example() {
+fn the_code_of_the_documentation_is_part_of_the_example() {
     let plain = |text: &str| {
         text.lines().map(str::trim).filter(|line| !line.is_empty()).collect::<Vec<_>>().join("\n")
     };
-    let shown = blocks("rust");
-    assert!(plain(EXAMPLE).contains(&plain(shown[0])), "{}", shown[0]);
+    let (_, rest) = LIBRARY.split_once("```text\n").unwrap();
+    let shown = rest.split("```").next().unwrap().replace("//!", "");
+    assert!(plain(EXAMPLE).contains(&plain(&shown)), "{shown}");
 }
