@@ -1,6 +1,6 @@
 //! The kinds of fault, and all that is known of them before a run.
 //!
-//! `docs/architecture.md` has the steps to add one.
+//! `CONTRIBUTING.md` has the steps to add one.
 
 use hms_machine::{Bytes, Distribution, Duration, Ratio, StackFault, format};
 
