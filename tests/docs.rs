@@ -20,7 +20,10 @@ fn pages() -> Vec<(PathBuf, String)> {
         "notebooks",
         "experiments",
         "experiments/testbeds",
+        "experiments/testbeds/benchmark",
+        "experiments/testbeds/generated",
         "experiments/testbeds/proof",
+        "experiments/testbeds/tuning",
     ];
     paths.extend(folders.map(|folder| root().join(folder).join("README.md")));
     paths.extend(fs::read_dir(root().join("docs")).unwrap().map(|entry| entry.unwrap().path()));

@@ -48,7 +48,7 @@ fn assert_as_stored(method: &str, problems: &[&str]) {
     }
 }
 
-/// If this fails, measure the benchmark again: docs/search-benchmark.md has the commands.
+/// If this fails, measure the benchmark again, as experiments/testbeds/benchmark/README.md says.
 #[test]
 #[ignore = "takes a minute"]
 fn the_stored_runs_of_the_search_benchmark_are_those_of_this_program() {

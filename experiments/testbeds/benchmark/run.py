@@ -1,6 +1,6 @@
 """Measures methods on the benchmark, and appends their runs to a CSV file.
 
-Runs that the file has are not measured again. See docs/search-benchmark.md.
+Runs that the file has are not measured again. See README.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Takes generated systems through import, search, export and review; see docs/review.md.
+"""Takes generated systems through import, search, export and review; see README.md.
 
 Each patch is reviewed twice: with the seed of its search, and with another one.
 """

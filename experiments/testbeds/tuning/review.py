@@ -1,4 +1,4 @@
-"""Reviews ten harmful and ten harmless changes to Online Boutique; see docs/review.md.
+"""Reviews ten harmful and ten harmless changes to Online Boutique; see README.md.
 
 The changes and their labels (model-labelled) are older than the review, and independent of it.
 """

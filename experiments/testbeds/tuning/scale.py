@@ -1,4 +1,4 @@
-"""Measures `hms evolve` on large systems; see docs/performance.md.
+"""Measures `hms evolve` on large systems; see README.md.
 
 Each step leaves its result in the folder, and is not repeated.
 """

@@ -13,7 +13,8 @@ use super::real_systems::{run, stack};
 
 const RECORD: &str = include_str!("../../../experiments/testbeds/generated/live.jsonl");
 
-/// The faults whose difference `docs/validation.md` explains, by scenario and position.
+/// The faults whose difference `experiments/testbeds/generated/README.md` explains, by scenario and
+/// position.
 const EXPLAINED: &[(u64, usize)] =
     &[(1004, 0), (1004, 2), (1020, 0), (1021, 0), (1021, 1), (1021, 2), (1024, 2), (1027, 2)];
 
