@@ -51,6 +51,8 @@ pub(super) struct Callee {
     pub(super) hedger: Hedger,
     origins: Origins,
     resort: LastResort,
+    /// An external service has no stack, so no setting makes it shed.
+    is_external: bool,
     /// Whether its replicas turn away what they cannot serve in time.
     pub(super) sheds: bool,
     /// Until when it is known to receive poison requests.
@@ -104,6 +106,11 @@ pub(super) struct Dispatched {
     budget: Attempt,
 }
 
+fn sheds_by_deadline(configuration: &Configuration, service: ServiceId) -> bool {
+    let shedding = configuration.shedding_of(service);
+    shedding.enabled && shedding.by_deadline
+}
+
 impl Callee {
     /// Intervals count from the boot of the node, whenever the first call comes.
     #[cold]
@@ -116,7 +123,7 @@ impl Callee {
     ) -> Box<Self> {
         let configuration = view.configuration;
         let replicas = view.replicas(service).len();
-        let shedding = configuration.shedding_of(service);
+        let is_external = view.directory.is_external(service);
         let mut active = ActiveChecks::new(configuration.active_check, replicas, booted);
         active.start(cx.now, cx.draw_at(monitor::PHASE, service.index() as u64).uniform());
         Box::new(Callee {
@@ -141,7 +148,8 @@ impl Callee {
             hedger: Hedger::new(configuration.hedge),
             origins: Origins::default(),
             resort: LastResort::default(),
-            sheds: shedding.enabled && shedding.by_deadline && !view.directory.is_external(service),
+            is_external,
+            sheds: !is_external && sheds_by_deadline(configuration, service),
             poisoned_until: Instant::ZERO,
         })
     }
@@ -164,6 +172,7 @@ impl Callee {
         if old.retry_budget != new.retry_budget {
             self.budget.reconfigure(new.retry_budget);
         }
+        self.sheds = !self.is_external && sheds_by_deadline(new, self.service);
         self.limits.bulkhead.resize(&Bulkhead::at_caller(&new.bulkhead));
         self.pool.outliers.reconfigure(new.outlier);
         self.pool.active.reconfigure(new.active_check);

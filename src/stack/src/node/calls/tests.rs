@@ -271,3 +271,19 @@ proptest! {
         prop_assert!(desk.calls.open.is_empty() && desk.calls.hedges.is_empty());
     }
 }
+
+#[test]
+fn callers_learn_that_a_push_has_switched_shedding_off() {
+    let mut shedding = Configuration::default();
+    shedding.shedding.enabled = true;
+    shedding.shedding.by_deadline = true;
+    let mut pushed = shedding.clone();
+    pushed.shedding.enabled = false;
+
+    let mut desk = Desk::new(shedding.clone());
+    desk.begin(CallId(1), 0);
+    let callee = &mut desk.calls.callees[ServiceId(0)];
+    assert!(callee.sheds);
+    callee.reconfigure(&shedding, &pushed);
+    assert!(!callee.sheds);
+}
