@@ -79,9 +79,6 @@ impl Search {
     }
 
     /// Reads a folder.
-    ///
-    /// # Errors
-    /// [`ResultsError`].
     pub fn read(folder: &Path) -> Result<Search, ResultsError> {
         let [generations, history, front] = TABLES.map(|name| folder.join(name));
         let front = if front.is_file() { Columns::read(&front)? } else { Columns::default() };

@@ -24,7 +24,7 @@ pub struct Fork {
     /// The scenario's text with other faults. Everything else in it must be the same as before.
     pub scenario: Option<String>,
     /// Another configuration, taken by every node at that instant as by an operator's reload (see
-    /// [`Node::reconfigure`]).
+    /// [`Node::reconfigure`]). A later push starts from the installed configuration again.
     pub stack: Option<Configuration>,
 }
 
