@@ -83,11 +83,11 @@ fn draw(mut sampler: impl Algorithm<Genome = Vec<f64>>, count: usize) -> Vec<Vec
 /// axes only, while a total effect depends on several at once.
 fn latinize(points: &mut [Vec<f64>], axes: usize) {
     let slices = points.len() as f64;
-    let mut order: Vec<usize> = (0..points.len()).collect();
     for axis in 0..axes {
-        order.shared_sort_by(|&left, &right| points[left][axis].total_cmp(&points[right][axis]));
-        for (slice, &point) in order.iter().enumerate() {
-            points[point][axis] = (slice as f64 + 0.5) / slices;
+        let mut shares: Vec<&mut f64> = points.iter_mut().map(|point| &mut point[axis]).collect();
+        shares.shared_sort_by(|left, right| left.total_cmp(right));
+        for (slice, share) in shares.into_iter().enumerate() {
+            *share = (slice as f64 + 0.5) / slices;
         }
     }
 }
