@@ -96,6 +96,11 @@ impl App {
         }
         let area = egui::Area::new(egui::Id::unique("messages").with(self.view.message_count))
             .order(egui::Order::Foreground);
+        // A click on the larger view of a chart would raise it over the messages.
+        if self.view.enlarged.is_some() {
+            context.move_to_top(area.layer());
+        }
+
         let has_error = shown.iter().any(|(_, message)| message.is_error);
         area.anchor(egui::Align2::CENTER_BOTTOM, [0.0, -56.0]).interactable(has_error).show(
             context,

@@ -6,7 +6,6 @@ use hms_results::export;
 use hms_results::plots::{Chart, Format};
 
 use crate::command::Command;
-use crate::theme::GAP;
 use crate::widgets::card::{BUTTON_HEIGHT, button, region, small, split_top};
 use crate::widgets::chart::{Frame, Shown, chart_ui};
 use crate::widgets::save::as_shown;
@@ -27,16 +26,17 @@ impl Enlarged {
     pub(super) fn ui(&mut self, context: &Context, chart: &Chart, commands: &mut Vec<Command>) {
         let modal = Modal::new(egui::Id::unique("enlarged")).show(context, |ui| {
             let (_, area) = ui.allocate_space(0.88 * context.content_rect().size());
-            let (top, foot) = split_top(area, area.height() - BUTTON_HEIGHT - GAP);
+            // Messages appear at the bottom, where they would cover the controls.
+            let (controls, rest) = split_top(area, BUTTON_HEIGHT);
 
-            let mut top = region(ui, top, "chart");
-            top.heading(&chart.title);
-            top.label(small(&chart.subtitle));
-            top.label(&chart.up);
+            let mut main = region(ui, rest, "chart");
+            main.heading(&chart.title);
+            main.label(small(&chart.subtitle));
+            main.label(&chart.up);
             let shown = Shown { frame: Frame::Large, ..Shown::new("Enlarged chart", &compact) };
-            let scatter = chart_ui(&mut top, chart, shown, commands);
+            let scatter = chart_ui(&mut main, chart, shown, commands);
 
-            region(ui, foot, "foot").horizontal(|ui| {
+            region(ui, controls, "controls").horizontal_centered(|ui| {
                 ui.spacing_mut().button_padding.x = 10.0;
                 for (name, side) in ["Width", "Height"].into_iter().zip(&mut self.size) {
                     let label = ui.weak(name);

@@ -11,7 +11,7 @@ use crate::view::results::Row;
 use crate::widgets::card::{absence, note, region, small, tick_in};
 use crate::widgets::curves::color_at;
 
-const ROW_HEIGHT: f32 = 40.0;
+const ROW_HEIGHT: f32 = 46.0;
 const HEADING_HEIGHT: f32 = 26.0;
 
 pub(super) fn ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut Vec<Command>) {
