@@ -6,6 +6,7 @@ use hms_study::campaign::{Campaign, Design, Summary};
 use hms_study::sensitivity::{BLOCKS_MIN, Share};
 
 use crate::output;
+use crate::summary::with_unit;
 
 /// The invalid points whose reasons are shown.
 const REASONS_SHOWN: usize = 3;
@@ -64,7 +65,16 @@ pub(crate) fn importance(campaign: &Campaign, design: &Design, summary: &Summary
             .skip(1)
             .take(2)
             .for_each(|column| column.set_cell_alignment(CellAlignment::Right));
-        text += &format!("{}\n\n", table.trim_fmt());
+
+        // Shares alone look the same if the figure hardly varies.
+        let means =
+            || (0..summary.configurations.len()).filter_map(|at| summary.mean(at, &figure.name));
+        let [least, most] = [f64::min, f64::max]
+            .map(|end| with_unit(means().reduce(end).expect("it has effects"), figure.unit));
+        text += &format!(
+            "{}\nOver the points, it lies between {least} and {most}.\n\n",
+            table.trim_fmt()
+        );
     }
     text + &output::wrapped(
         "",

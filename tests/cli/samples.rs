@@ -48,7 +48,8 @@ fn a_sampled_sweep_gives_the_closed_form_of_a_scripts_figure_and_draws_it() {
             assert!((charts[0].1.curves[kind].points[place][1] - 100.0 * estimate).abs() < 1e-9);
         }
     }
-    assert!(line(&bench, "sweep study.toml --out out").ok().contains("first-order"));
+    let text = line(&bench, "sweep study.toml --out out").ok().to_owned();
+    assert!(text.contains("first-order") && text.contains("it lies between -"), "{text}");
     line(&bench, "plot out --x stack.script.a").ok();
 }
 
@@ -71,6 +72,16 @@ fn an_invalid_point_is_reported_and_the_others_run() {
 }
 
 #[test]
+fn an_invalid_whole_number_of_a_range_stops_no_other_however_often_it_comes_up() {
+    let bench = with_study(
+        "sample = { points = 600 }\n[axes]\n'stack.supervisor.probe_failures' = { low = 0, high = 9 }",
+    );
+    let ended = line(&bench, "sweep study.toml --dry-run");
+    let text = format!("{}{}", ended.ok(), ended.stderr);
+    assert!(text.contains("of 600 points are invalid"), "{text}");
+}
+
+#[test]
 fn a_sample_that_cannot_be_drawn_says_what_it_needs() {
     let pause = "[axes]\n'stack.health.pause' =";
     let range = "{ low = '1s', high = '2s' }";
@@ -88,6 +99,12 @@ fn a_sample_that_cannot_be_drawn_says_what_it_needs() {
         (format!("{sample}\n[axes]\n'scenario.run.duraton' = {range}"), "duration"),
         (format!("{sample}\ncase = [{{ name = 'a' }}]\n{pause} {range}"), "no cases"),
         (sample.to_owned(), "a sample of 0 settings"),
+        (
+            format!(
+                "{sample}\n[axes]\n'stack.supervisor.probe_failures' = {{ low = 0, high = 3 }}"
+            ),
+            "in the first that is not, stack.supervisor.probe_failures",
+        ),
         (
             format!("{sample}\n[axes]\n'scenario.network.loss' = {{ low = 0, high = 1 }}"),
             "write 0.0 and 1.0",

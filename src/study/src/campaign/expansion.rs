@@ -137,8 +137,8 @@ fn mistake_of_sample(
     is_valid: &[bool],
     invalid: &[(usize, Problem)],
 ) -> Option<Problem> {
-    // A value of a range comes up in one block only. One that comes up in several and is never
-    // valid is misspelled, or out of bounds.
+    // A value of a list that comes up in several blocks and is never valid is misspelled, or out of
+    // bounds.
     let block = parsed.axes.len() + 2;
     let mut counts: BTreeMap<(usize, String), [usize; 2]> = BTreeMap::new();
     let value =
@@ -148,9 +148,9 @@ fn mistake_of_sample(
             counts.entry(value(axis, point)).or_default()[usize::from(*is_valid)] += 1;
         }
     }
+    let lists: Vec<usize> = (0..parsed.axes.len()).filter(|axis| parsed.is_list(*axis)).collect();
     let is_hopeless = |point: usize| {
-        (0..parsed.axes.len())
-            .any(|axis| matches!(counts[&value(axis, point)], [all, 0] if all > 3 * block))
+        lists.iter().any(|&axis| matches!(counts[&value(axis, point)], [all, 0] if all > 3 * block))
     };
     let has_none = !is_valid.contains(&true);
     if let Some((_, problem)) = invalid.iter().find(|(point, _)| has_none || is_hopeless(*point)) {
@@ -161,8 +161,11 @@ fn mistake_of_sample(
         |axis: usize| is_valid.chunks(block).filter(|points| points[0] && points[1 + axis]).count();
     let fewest = (0..parsed.axes.len()).map(usable).min().filter(|fewest| *fewest < BLOCKS_MIN)?;
     let needed = (1.25 * (is_valid.len() * BLOCKS_MIN) as f64 / fewest.max(1) as f64) as usize;
-    let message =
+    let mut message =
         format!("too few of the {} points are valid to tell which settings matter", is_valid.len());
+    if let Some((_, first)) = invalid.first() {
+        message += &format!("; in the first that is not, {}: {}", first.path, first.message);
+    }
     let help =
         format!("narrow the ranges, or set `points` to about {}", needed.next_multiple_of(block));
     Some(

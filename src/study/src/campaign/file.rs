@@ -200,6 +200,15 @@ pub(super) struct Parsed {
     pub(super) condition_at: Option<(Range<usize>, Option<usize>)>,
 }
 
+impl Parsed {
+    /// Whether the file states the axis at this position as a list, and not as a range.
+    pub(super) fn is_list(&self, axis: usize) -> bool {
+        let path = &self.axes[axis][0].path;
+        let mut stated = self.file.axes.iter();
+        stated.any(|(name, axis)| name.get_ref() == path && matches!(axis.get_ref(), Axis::List(_)))
+    }
+}
+
 /// Reads the text of a campaign file.
 ///
 /// # Errors
