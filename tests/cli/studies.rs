@@ -165,6 +165,14 @@ fn three_algorithms_are_compared_over_five_search_seeds_by_one_command() {
 }
 
 #[test]
+fn methods_are_not_compared_where_the_baseline_loses_nothing() {
+    let bench = with_campaign(&format!(
+        "{SEARCH}algorithms = ['guided', 'random']\ntrials = 50\n[set]\nfault = []"
+    ));
+    line(&bench, "evolve study.toml").fails(2, &["no method can gain", "`stack`"]);
+}
+
+#[test]
 fn each_repetition_of_a_variant_is_a_search_that_can_be_opened_and_continued() {
     let variants = "[{ name = 'a | small one', population = 4 }, { crossover = 'blend', islands.count = 2 }, 'random']";
     let bench = with_campaign(&format!(

@@ -92,7 +92,14 @@ pub(crate) fn compare(
     let seeds = plan.seeds.fresh(plan.seed, plan.settings.held_out as usize);
     let mut harness = Harness::new(plan, table, &seeds)?;
     harness.trials.run(&[], &[(Condition::Scenario, &seeds[..])])?;
-    baseline_figures(&harness.trials, &seeds)?;
+    // Every loss is a share of the baseline's.
+    if baseline_figures(&harness.trials, &seeds)?.loss(0) == 0.0 {
+        return Err(SearchError::Request(format!(
+            "no method can gain, since the baseline has no loss on {} seeds\n  \
+             fix: add a fault, or give the campaign another `stack` or objective",
+            seeds.len()
+        )));
+    }
 
     let mut searches = Vec::new();
     for variant in &compared.variants {
