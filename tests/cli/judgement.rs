@@ -33,6 +33,22 @@ fn a_harmful_winner_is_only_a_second_answer_which_point_takes_with_its_warning()
     let picked = bench.hms(&["evolve", "out", "--point", "1", "--json"]).json();
     assert_eq!(picked["verdict"], "confirmed_with_warnings");
     assert!(picked["warnings"].to_string().contains("delayed"), "{}", picked["warnings"]);
+
+    // The estimates of the further figures are those of the means beside them.
+    assert_eq!(picked["improvements"]["client_loss"], picked["error_rate_improvement"]);
+    let [before, after] = ["baseline", "optimized"]
+        .map(|side| picked["conditions"][0][side]["attempts_per_request"].as_f64().unwrap());
+    let gain = &picked["improvements"]["attempts_per_request"];
+    let [estimate, low, high] = ["estimate", "low", "high"].map(|key| gain[key].as_f64().unwrap());
+    assert!(
+        (estimate - (1.0 - after / before)).abs() < 1e-9 && low < estimate && estimate < high,
+        "{gain}"
+    );
+
+    let continued = bench.hms(&["evolve", "out", "--json"]).json();
+    assert_eq!(continued["verdict"], picked["verdict"], "the picked point stays");
+    assert!(continued["out"] == picked["out"] && continued["trials_run"] == 0, "{continued}");
+
     let export = bench.hms(&["export", "out", "--to", "istio", "--json"]).json();
     assert!(export["text"].as_str().unwrap().contains("perTryTimeout"));
     assert!(export["warnings"].to_string().contains("delayed"), "{}", export["warnings"]);

@@ -6,13 +6,14 @@ mod campaign;
 mod scenario;
 mod study;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use hms_inputs::text_files::read_text;
 use hms_lab::evolve::{Options, Start};
 use hms_search::folder::StoredResult;
 use hms_search::{Baselines, CampaignError, EvolveError, Launch, SearchError};
 use hms_search::{REPORT, RESULT_FILE};
+use serde_json::json;
 
 use crate::built_in::{self, Kind};
 use crate::failure::Failure;
@@ -306,6 +307,19 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     campaign::run(arguments, &built_in::find(Kind::Search, &arguments.campaign)?)
 }
 
+/// Prints the object of `--json` for a search that has ended before, so that nothing has run.
+fn print_stored_answer(folder: &Path) -> Result<(), Failure> {
+    let path = folder.join(RESULT_FILE);
+    let text = read_text(&path).map_err(|error| Failure::Failed(error.to_string()))?;
+    let mut answer: serde_json::Value = serde_json::from_str(&text)
+        .map_err(|error| Failure::Failed(format!("{}: {error}", path.display())))?;
+
+    answer["out"] = json!(folder);
+    answer["trials_run"] = json!(0);
+    answer["wall_seconds"] = json!(0.0);
+    output::print_json(&answer)
+}
+
 /// Continues the search in a folder, with the inputs that it has stored.
 fn go_on(arguments: &Arguments, launch: &Launch) -> Result<(), Failure> {
     let flags = [
@@ -327,8 +341,7 @@ fn go_on(arguments: &Arguments, launch: &Launch) -> Result<(), Failure> {
         let findings = &result.findings;
         if !arguments.analyze && !arguments.baselines {
             if arguments.json {
-                let answer = read_text(&folder.join(RESULT_FILE));
-                return output::print(&answer.map_err(|error| Failure::Failed(error.to_string()))?);
+                return print_stored_answer(folder);
             }
             let report = folder.join(REPORT);
             return output::print(&format!(
