@@ -149,7 +149,10 @@ fn plan_of(campaign: &Path) -> Result<SearchPlan, Box<dyn Error>> {
 fn compare(desk: &Desk, plan: &SearchPlan, follower: &Follower<'_>) -> Result<(), Box<dyn Error>> {
     let searches = plan.compared().map_or(0, |compared| compared.searches());
     let done = AtomicU64::new(0);
-    let count = || tell(desk, Found::Progress([done.fetch_add(1, Ordering::Relaxed), searches]));
+    let count = || {
+        tell(desk, Found::Progress([done.fetch_add(1, Ordering::Relaxed), searches]));
+        follower.look();
+    };
     count();
     let show = |event| match event {
         scenario::Event::Phase(hms_search::SearchProgress {

@@ -212,15 +212,20 @@ fn the_bar_of_a_search_starts_near_its_beginning_and_never_falls_back() {
     bench.state_mut().view.request.genes = vec!["ladder.isolation_first".to_owned()];
     limit_trials(&mut bench, 60);
 
-    let mut seen = Vec::new();
+    let seen = std::cell::RefCell::new(Vec::new());
     bench.state_mut().want(Command::Optimize);
-    crate::ui::bench::until(&mut bench, "the end", |app| {
+    let has_ended = |app: &App| {
+        let seen = &mut *seen.borrow_mut();
         seen.extend(app.view.optimizing.clone());
-        app.view.optimizing.is_none()
-    });
+        !seen.is_empty() && app.view.optimizing.is_none()
+    };
+    at_the_moment(&mut bench, has_ended, |_| {});
 
+    let seen = seen.into_inner();
     let shares: Vec<f32> = seen.iter().map(|progress| progress.share).collect();
     assert!(shares.is_sorted() && shares[shares.len() - 1] > 0.0, "{shares:?}");
+    let first = seen.iter().find(|progress| progress.done > 0).unwrap();
+    assert!(first.share < 1.5 * first.done as f32 / seen[seen.len() - 1].done as f32, "{seen:?}");
     assert!(seen.iter().all(|progress| progress.done == 0 || progress.expected > 0), "{seen:?}");
 }
 
