@@ -162,7 +162,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("study", choices=["phases", "shifts"])
     parser.add_argument("scenarios", type=Path, nargs="*", help="for `phases`")
-    parser.add_argument("--first", type=int, default=230_001, help="first system of `shifts`")
+    parser.add_argument("--first", type=int, default=240_001, help="first system of `shifts`")
     parser.add_argument("--hms", default="hms", help="the command")
     parser.add_argument("--out", type=Path, default=Path("results/learning"))
     arguments = parser.parse_args()

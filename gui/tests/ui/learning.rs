@@ -14,6 +14,7 @@ fn a_run_that_learns_nothing_leads_to_the_example_with_its_control_and_its_reaso
     }
 
     bench.get_by_label("without the optimizer");
+    bench.get_by_label_contains("The curves part at ");
     let run = bench.state().view.run().unwrap();
     let parting = run.learning.parts_early.expect("a host waits out its third hang");
     assert!((run.chronicle.picture.faults[2].start..90.0).contains(&(parting + 3.0)), "{parting}");

@@ -38,11 +38,6 @@ fn chart(run: &RunView, other: Option<&RunView>) -> Chart {
     }));
     curves.push(curve(run.configuration.clone(), &learning.rates, is_baseline(run, other)));
 
-    let parting = learning.parts_early.and_then(|at| {
-        let (at, rate) = learning.control.iter().find(|(until, _)| *until > at)?;
-        Some(([*at, *rate], "the optimizer waits out some hangs to measure them".to_owned()))
-    });
-
     // A change acts on its first hosts long before it has reached all.
     let bands = tried(run).map(|(_, change)| (change.at, change.applied.unwrap_or(change.at)));
     Chart {
@@ -52,7 +47,6 @@ fn chart(run: &RunView, other: Option<&RunView>) -> Chart {
         up: "error rate (%)".to_owned(),
         curves,
         bands: bands.collect(),
-        remarks: parting.into_iter().collect(),
         ..Chart::default()
     }
 }
@@ -106,6 +100,14 @@ pub(super) fn changes_ui(ui: &mut Ui, run: &RunView, commands: &mut Vec<Command>
         if ui.link(format!("See the example “{}”", LEARNING.title)).clicked() {
             commands.push(Command::OpenExample(LEARNING));
         }
+    }
+
+    if let Some(at) = run.learning.parts_early {
+        ui.weak(format!(
+            "The curves part at {} without a change: the optimizer waits out some hangs, to \
+             measure them.",
+            hms_search::time_text(at)
+        ));
     }
 
     ScrollArea::vertical().auto_shrink(false).show(ui, |ui| {

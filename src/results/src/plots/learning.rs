@@ -78,7 +78,7 @@ pub struct LearningCurve {
     /// That of its [control](Run::control).
     pub control: Vec<(f64, f64)>,
     /// The time on each side over which both are smoothed, but never across a change of the settings
-    /// or of the faults, nor across the second at which they part.
+    /// or of the faults. Until they part, neither shows anything of the time after that.
     pub width: Duration,
     /// The second from which the two differ, if that is before the first change. Until then the
     /// optimizer only measures, but for that it waits out some hangs.
@@ -90,19 +90,23 @@ impl Run {
     pub fn learning_curve(&self) -> LearningCurve {
         let width = Duration::from_secs((SMOOTHING * self.length).ceil() as u64);
         let parts_early = self.parts_early();
-        let mut breaks = self.breaks(width.as_secs_f64());
-        breaks.extend(parts_early);
-        breaks.shared_sort_by(f64::total_cmp);
-
-        let curve = |intervals: &[Interval]| {
-            let mut steps = folded(intervals, POINTS);
-            steps.retain(|step| step.from >= self.warmup);
-
+        let breaks = self.breaks(width.as_secs_f64());
+        let smoothed = |steps: &[Interval]| -> Vec<Point> {
             // A step belongs to the time in which its middle lies.
             let part =
                 |step: &Interval| breaks.partition_point(|at| 2.0 * at <= step.from + step.to);
             let parts = steps.chunk_by(|step, next| part(step) == part(next));
             parts.flat_map(|steps| moving_error_rate(steps, width.as_secs_f64())).collect()
+        };
+
+        let curve = |intervals: &[Interval]| {
+            let mut steps = folded(intervals, POINTS);
+            steps.retain(|step| step.from >= self.warmup);
+
+            let parting = parts_early.unwrap_or(0.0);
+            let mut curve = smoothed(&steps[..steps.partition_point(|step| step.to <= parting)]);
+            curve.extend(smoothed(&steps).into_iter().filter(|(at, _)| *at > parting));
+            curve
         };
         LearningCurve {
             rates: curve(&self.intervals),
@@ -121,7 +125,7 @@ impl Run {
         first_change.is_none_or(|change| step.to <= change.at).then_some(step.from)
     }
 
-    /// When a change has reached all nodes, when a kind of fault first comes, and when a
+    /// In order: when a change has reached all nodes, when a kind of fault first comes, and when a
     /// fault that outlasts the smoothing over this `width` begins or ends.
     fn breaks(&self, width: f64) -> Vec<f64> {
         let mut breaks = Vec::from_iter(self.changes.iter().filter_map(|change| change.applied));
@@ -132,6 +136,7 @@ impl Run {
             breaks.extend((kinds.insert(&fault.kind) || is_long).then_some(fault.start));
             breaks.extend(is_long.then_some(end));
         }
+        breaks.shared_sort_by(f64::total_cmp);
         breaks
     }
 }
