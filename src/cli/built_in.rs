@@ -13,31 +13,30 @@ use hms_inputs::moved::present_path;
 use hms_inputs::shell::quoted;
 use hms_inputs::text_files::read_text;
 use hms_lab::comparison;
+use hms_machine::listed;
 use hms_scenario::Problem;
 use tempfile::TempDir;
 
 use crate::failure::Failure;
 
-/// What a built-in file is for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
-    /// A scenario.
-    Scenario,
-    /// A configuration of the stack.
-    Stack,
-    /// A campaign of `hms sweep`.
-    Sweep,
-    /// A campaign of `hms evolve`.
-    Search,
-    /// Parameters for synthetic data.
-    Parameters,
+listed! {
+    /// What a built-in file is for. They are listed in this order.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Kind {
+        /// A scenario.
+        Scenario,
+        /// A configuration of the stack.
+        Stack,
+        /// A campaign of `hms sweep`.
+        Sweep,
+        /// A campaign of `hms evolve`.
+        Search,
+        /// Parameters for synthetic data.
+        Parameters,
+    }
 }
 
 impl Kind {
-    /// Every kind, in the order in which they are listed.
-    pub(crate) const ALL: [Kind; 5] =
-        [Kind::Scenario, Kind::Stack, Kind::Sweep, Kind::Search, Kind::Parameters];
-
     /// The name of this kind in messages.
     pub(crate) fn noun(self) -> &'static str {
         match self {

@@ -1,25 +1,24 @@
 //! Faults that a user injects into a host of the map.
 
-use hms_machine::{Duration, Instant, NodeId};
+use hms_machine::{Duration, Instant, NodeId, listed};
 
-/// What is done to a host.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Injection {
-    /// It crashes, and boots again after a while.
-    Break,
-    /// Its cores run at a fifth of their speed.
-    Slow,
-    /// No other host reaches it, nor does it reach any.
-    CutOff,
+listed! {
+    /// What is done to a host.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Injection {
+        /// It crashes, and boots again after a while.
+        Break,
+        /// Its cores run at a fifth of their speed.
+        Slow,
+        /// No other host reaches it, nor does it reach any.
+        CutOff,
+    }
 }
 
 /// An injected fault begins so long after the instant at which a run is forked.
 pub const AFTER: Duration = Duration::from_millis(1);
 
 impl Injection {
-    /// All of them.
-    pub const ALL: [Injection; 3] = [Injection::Break, Injection::Slow, Injection::CutOff];
-
     /// The name of its button.
     pub fn title(self) -> &'static str {
         match self {

@@ -10,28 +10,25 @@
 
 use std::sync::Arc;
 
-use hms_machine::NodeId;
+use hms_machine::{NodeId, listed};
 use hms_scenario::model::{Cluster, Load, Scenario};
 
-/// How far apart two nodes are: the smallest part of the tree that holds both.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Distance {
-    /// They are the same node.
-    Host,
-    /// Two hosts of one rack.
-    Rack,
-    /// Two racks of one zone, or an ingress node and any other node in its zone.
-    Zone,
-    /// Two zones of one region.
-    Region,
-    /// Two regions.
-    Wan,
-}
-
-impl Distance {
-    /// Every distance, nearest first; the position of a distance is its discriminant.
-    pub const ALL: [Distance; 5] =
-        [Distance::Host, Distance::Rack, Distance::Zone, Distance::Region, Distance::Wan];
+listed! {
+    /// How far apart two nodes are: the smallest part of the tree that holds both. The nearest
+    /// comes first.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum Distance {
+        /// They are the same node.
+        Host,
+        /// Two hosts of one rack.
+        Rack,
+        /// Two racks of one zone, or an ingress node and any other node in its zone.
+        Zone,
+        /// Two zones of one region.
+        Region,
+        /// Two regions.
+        Wan,
+    }
 }
 
 /// The tree and its ingress nodes.

@@ -3,7 +3,7 @@
 //! Each of the four is counted where it happens and none is computed from the others, so a packet
 //! that is forgotten or counted twice shows up in [`Counters::check_conservation`].
 
-use hms_machine::Bytes;
+use hms_machine::{Bytes, listed};
 
 /// On whose behalf a message travels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -14,44 +14,22 @@ pub enum Class {
     Service,
 }
 
-/// Why a packet does not reach its receiver.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum DropReason {
-    /// The path lost it by itself.
-    Loss,
-    /// A fault on the link lost it.
-    FaultLoss,
-    /// The link was cut when it was sent, or when it should have arrived.
-    Cut,
-    /// The sender's queue for the link was full.
-    Overflow,
-    /// It arrived damaged and failed the receiver's checksum.
-    Corrupt,
-    /// The receiving host was down.
-    ReceiverDown,
-}
-
-impl DropReason {
-    /// Every reason; the position of a reason is its discriminant.
-    pub const ALL: [DropReason; 6] = [
-        DropReason::Loss,
-        DropReason::FaultLoss,
-        DropReason::Cut,
-        DropReason::Overflow,
-        DropReason::Corrupt,
-        DropReason::ReceiverDown,
-    ];
-
-    /// Name in results.
-    pub const fn name(self) -> &'static str {
-        match self {
-            DropReason::Loss => "loss",
-            DropReason::FaultLoss => "fault-loss",
-            DropReason::Cut => "cut",
-            DropReason::Overflow => "overflow",
-            DropReason::Corrupt => "corrupt",
-            DropReason::ReceiverDown => "receiver-down",
-        }
+listed! {
+    /// Why a packet does not reach its receiver.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum DropReason {
+        /// The path lost it by itself.
+        Loss = "loss",
+        /// A fault on the link lost it.
+        FaultLoss = "fault-loss",
+        /// The link was cut when it was sent, or when it should have arrived.
+        Cut = "cut",
+        /// The sender's queue for the link was full.
+        Overflow = "overflow",
+        /// It arrived damaged and failed the receiver's checksum.
+        Corrupt = "corrupt",
+        /// The receiving host was down.
+        ReceiverDown = "receiver-down",
     }
 }
 

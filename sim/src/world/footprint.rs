@@ -3,7 +3,9 @@
 //!
 //! It covers the warm-up too. Nothing in a run reads it.
 
-use hms_machine::{AgentId, CallEnd, CallOutcome, Duration, Instant, Machine, Origin, ServiceId};
+use hms_machine::{
+    AgentId, CallEnd, CallOutcome, Duration, Instant, Machine, Origin, ServiceId, listed,
+};
 use hms_scenario::model::Scenario;
 
 use super::World;
@@ -12,26 +14,24 @@ use super::calls::CallState;
 /// No timeout of a probe is below a second. Half of that leaves room for the drift of clocks.
 const QUICK_PROBE: Duration = Duration::from_millis(500);
 
-/// A way in which an attempt fails, as its caller's node sees it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AttemptFailure {
-    /// An error response.
-    Error,
-    /// A refused connection.
-    Refusal,
-    /// A full queue or shed load, which some proxies see as an error response.
-    Overload,
-    /// No response in time.
-    Timeout,
-    /// The process has died over it.
-    Reset,
+listed! {
+    /// A way in which an attempt fails, as its caller's node sees it.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum AttemptFailure {
+        /// An error response.
+        Error,
+        /// A refused connection.
+        Refusal,
+        /// A full queue or shed load, which some proxies see as an error response.
+        Overload,
+        /// No response in time.
+        Timeout,
+        /// The process has died over it.
+        Reset,
+    }
 }
 
 impl AttemptFailure {
-    /// All of them, in their order.
-    pub const ALL: [Self; 5] =
-        [Self::Error, Self::Refusal, Self::Overload, Self::Timeout, Self::Reset];
-
     fn of(outcome: CallOutcome, origin: Origin) -> Option<Self> {
         match outcome {
             CallOutcome::Ok => None,

@@ -8,7 +8,7 @@
 //! and the trace hash does not contain them.
 
 use hms_machine::sorted::SortedMap;
-use hms_machine::{Duration, Instant, Reason, ServiceId};
+use hms_machine::{Duration, Instant, Reason, ServiceId, listed};
 
 use super::calls::Ending;
 
@@ -41,48 +41,24 @@ pub struct FailedRequests {
     pub blame: Blame,
 }
 
-/// What time goes to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stage {
-    /// At an agent: until a worker takes the request up.
-    Queue,
-    /// At an agent: on the processor, or in a process that hangs.
-    Work,
-    /// At an agent: until the services that it calls have responded.
-    Calls,
-    /// At an agent: until its journal entry is written.
-    Journal,
-    /// At a caller: on the way there and back.
-    Network,
-    /// At a caller: waiting for responses that never came in time.
-    NoResponse,
-    /// At a caller: backoff before further attempts.
-    Backoff,
-}
-
-impl Stage {
-    /// Every stage, in order.
-    pub const ALL: [Stage; 7] = [
-        Stage::Queue,
-        Stage::Work,
-        Stage::Calls,
-        Stage::Journal,
-        Stage::Network,
-        Stage::NoResponse,
-        Stage::Backoff,
-    ];
-
-    /// Its name in tables.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Stage::Queue => "queue",
-            Stage::Work => "work",
-            Stage::Calls => "calls to others",
-            Stage::Journal => "journal",
-            Stage::Network => "network",
-            Stage::NoResponse => "waiting in vain",
-            Stage::Backoff => "pauses before retries",
-        }
+listed! {
+    /// What time goes to.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Stage {
+        /// At an agent: until a worker takes the request up.
+        Queue = "queue",
+        /// At an agent: on the processor, or in a process that hangs.
+        Work = "work",
+        /// At an agent: until the services that it calls have responded.
+        Calls = "calls to others",
+        /// At an agent: until its journal entry is written.
+        Journal = "journal",
+        /// At a caller: on the way there and back.
+        Network = "network",
+        /// At a caller: waiting for responses that never came in time.
+        NoResponse = "waiting in vain",
+        /// At a caller: backoff before further attempts.
+        Backoff = "pauses before retries",
     }
 }
 

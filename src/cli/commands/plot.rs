@@ -249,5 +249,5 @@ fn places(
 /// The format by the ending of a file's name.
 pub(crate) fn format_of(path: &Path) -> Option<Format> {
     let ending = path.extension()?.to_str()?.to_ascii_lowercase();
-    Format::ALL.into_iter().find(|format| format.name() == ending)
+    Format::named(&ending)
 }

@@ -59,7 +59,7 @@ impl From<QueryError> for Failure {
 /// Prints the result.
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let result = execute(arguments)?;
-    if let Some(format) = arguments.format.as_deref().and_then(Format::from_name) {
+    if let Some(format) = arguments.format.as_deref().and_then(Format::named) {
         return to_stdout(|out| result.write(format, out));
     }
     let mut table = Table::new();

@@ -2,11 +2,15 @@
 
 use std::borrow::Cow;
 
-/// Units in which files give times.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Unit {
-    Seconds,
-    Millis,
+use hms_machine::listed;
+
+listed! {
+    /// Units in which files give times.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub(crate) enum Unit {
+        Seconds = "seconds",
+        Millis = "milliseconds",
+    }
 }
 
 impl Unit {
@@ -15,13 +19,6 @@ impl Unit {
         match self {
             Unit::Seconds => 9,
             Unit::Millis => 6,
-        }
-    }
-
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Unit::Seconds => "seconds",
-            Unit::Millis => "milliseconds",
         }
     }
 }

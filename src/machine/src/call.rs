@@ -1,7 +1,7 @@
 //! Calls as their caller's node sees them, and requests as the node of the agent that is called
 //! sees them.
 
-use crate::{AgentId, Duration, Instant, NodeId, Reason, ServiceId};
+use crate::{AgentId, Duration, Instant, NodeId, Reason, ServiceId, listed};
 
 /// The id of a call, the same for all its attempts; unique among the calls in progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -123,30 +123,21 @@ pub struct CallEnd {
     pub deadline: Instant,
 }
 
-/// How an attempt of a call ended, as its caller sees it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub enum CallOutcome {
-    /// Succeeded.
-    Ok,
-    /// Failed with an error.
-    Error,
-    /// Turned away at once: no process listens, or the queue is full.
-    Refused,
-    /// No response in time.
-    TimedOut,
-    /// The connection was closed without a response: the process behind it has ended.
-    Reset,
-}
-
-impl CallOutcome {
-    /// Every outcome, in order.
-    pub const ALL: [CallOutcome; 5] = [
-        CallOutcome::Ok,
-        CallOutcome::Error,
-        CallOutcome::Refused,
-        CallOutcome::TimedOut,
-        CallOutcome::Reset,
-    ];
+listed! {
+    /// How an attempt of a call ended, as its caller sees it.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+    pub enum CallOutcome {
+        /// Succeeded.
+        Ok,
+        /// Failed with an error.
+        Error,
+        /// Turned away at once: no process listens, or the queue is full.
+        Refused,
+        /// No response in time.
+        TimedOut,
+        /// The connection was closed without a response: the process behind it has ended.
+        Reset,
+    }
 }
 
 /// Where an error comes from, as reported to its caller. A response can say so: HTTP has 502 and

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Duration, NodeId};
+use crate::{Duration, NodeId, listed};
 
 /// The key of a document that names the release of the services' own configuration. The stack
 /// cannot look into a release; agents read it when they start.
@@ -232,30 +232,10 @@ pub struct ChangeRecord {
     pub objection: Option<Objection>,
 }
 
-/// Declares an enum whose variants have names in tables.
-macro_rules! named {
-    ($(#[$meta:meta])* $name:ident { $($(#[$doc:meta])* $variant:ident = $text:literal,)* }) => {
-        $(#[$meta])*
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-        pub enum $name { $($(#[$doc])* $variant,)* }
-
-        impl $name {
-            /// Its name in tables.
-            pub const fn name(self) -> &'static str {
-                match self { $($name::$variant => $text,)* }
-            }
-
-            /// The variant of this name.
-            pub fn named(name: &str) -> Option<Self> {
-                match name { $($text => Some($name::$variant),)* _ => None }
-            }
-        }
-    };
-}
-
-named! {
+listed! {
     /// What happens to a change.
-    ChangeStep {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    pub enum ChangeStep {
         /// The optimizer has asked the planner.
         Planning = "planning",
         /// The planner has found nothing that is clearly better.
@@ -298,9 +278,10 @@ impl ChangeStep {
     }
 }
 
-named! {
+listed! {
     /// What the stack has seen that speaks against a change.
-    Objection {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    pub enum Objection {
         /// A name, type, range or rule is violated.
         Invalid = "invalid",
         /// It is based on an old version.

@@ -51,6 +51,7 @@ pub mod distributions;
 pub mod format;
 mod ids;
 mod interface;
+mod listed;
 pub mod planning;
 mod process;
 pub mod protocol;

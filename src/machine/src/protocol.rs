@@ -2,31 +2,22 @@
 //!
 //! Simulation, search, import and export all ask [`Wire::obstacle`], so they agree.
 
+use crate::listed;
 use crate::system::System;
 
-/// What a service speaks.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Protocol {
-    /// HTTP/1.1: a request holds a connection.
-    #[default]
-    Http1,
-    /// HTTP/2: requests share a connection.
-    Http2,
-    /// gRPC: every call is a POST over HTTP/2, and an error has the HTTP status 200.
-    Grpc,
-    /// Anything in which a proxy sees no requests, such as the protocol of a database.
-    Tcp,
-}
-
-impl Protocol {
-    /// Its name in a scenario.
-    pub fn name(self) -> &'static str {
-        match self {
-            Protocol::Http1 => "http1",
-            Protocol::Http2 => "http2",
-            Protocol::Grpc => "grpc",
-            Protocol::Tcp => "tcp",
-        }
+listed! {
+    /// What a service speaks.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum Protocol {
+        /// HTTP/1.1: a request holds a connection.
+        #[default]
+        Http1 = "http1",
+        /// HTTP/2: requests share a connection.
+        Http2 = "http2",
+        /// gRPC: every call is a POST over HTTP/2, and an error has the HTTP status 200.
+        Grpc = "grpc",
+        /// Anything in which a proxy sees no requests, such as the protocol of a database.
+        Tcp = "tcp",
     }
 }
 

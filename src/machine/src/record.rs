@@ -2,7 +2,7 @@
 //! them.
 
 use crate::change::ChangeRecord;
-use crate::{AgentId, NodeId, ServiceId};
+use crate::{AgentId, NodeId, ServiceId, listed};
 
 /// A row that a machine adds to the trace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -119,107 +119,54 @@ pub enum Record {
     },
 }
 
-/// What the stack has seen of a failure. It cannot see the fault behind it. Recoveries are chosen
-/// by this.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
-)]
-pub enum Cause {
-    /// The process has ended.
-    Crash,
-    /// The operating system has killed the process for lack of memory.
-    OutOfMemory,
-    /// The process is there and does not respond, or says that it is not ready.
-    Hang,
-    /// Requests fail, though probes may pass.
-    Errors,
-    /// Work takes longer than usual, or than the same work elsewhere.
-    Latency,
-    /// The processor is slower than it should be.
-    SlowCpu,
-    /// The disk is slower than it should be, or stands still.
-    SlowDisk,
-    /// The disk refuses writes for lack of space, or soon will.
-    DiskFull,
-    /// Operations of the disk fail.
-    DiskErrors,
-    /// Memory has nearly run out, or soon will.
-    MemoryTrend,
-    /// File handles have nearly run out, or soon will.
-    Handles,
-    /// More requests wait than the agent can handle.
-    Queue,
-    /// The wall clock is off.
-    Clock,
-    /// State is damaged.
-    CorruptState,
-    /// A start has not led to readiness in time.
-    StartFailed,
-    /// The process ends again and again.
-    CrashLoop,
-    /// The last recovery could not be verified.
-    Unverified,
-    /// The node is silent.
-    NodeDown,
-    /// Most nodes of the zone are silent.
-    ZoneDown,
-    /// A request crashes the process that works on it.
-    Poison,
-    /// Messages are lost, late, duplicated or reordered.
-    Network,
-}
-
-impl Cause {
-    /// Every cause, in order.
-    pub const ALL: [Cause; 21] = [
-        Cause::Crash,
-        Cause::OutOfMemory,
-        Cause::Hang,
-        Cause::Errors,
-        Cause::Latency,
-        Cause::SlowCpu,
-        Cause::SlowDisk,
-        Cause::DiskFull,
-        Cause::DiskErrors,
-        Cause::MemoryTrend,
-        Cause::Handles,
-        Cause::Queue,
-        Cause::Clock,
-        Cause::CorruptState,
-        Cause::StartFailed,
-        Cause::CrashLoop,
-        Cause::Unverified,
-        Cause::NodeDown,
-        Cause::ZoneDown,
-        Cause::Poison,
-        Cause::Network,
-    ];
-
-    /// Its name in tables.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Cause::Crash => "crash",
-            Cause::OutOfMemory => "out of memory",
-            Cause::Hang => "hang",
-            Cause::Errors => "errors",
-            Cause::Latency => "latency",
-            Cause::SlowCpu => "slow cpu",
-            Cause::SlowDisk => "slow disk",
-            Cause::DiskFull => "disk full",
-            Cause::DiskErrors => "disk errors",
-            Cause::MemoryTrend => "memory trend",
-            Cause::Handles => "handles",
-            Cause::Queue => "queue",
-            Cause::Clock => "clock",
-            Cause::CorruptState => "corrupt state",
-            Cause::StartFailed => "start failed",
-            Cause::CrashLoop => "crash loop",
-            Cause::Unverified => "unverified",
-            Cause::NodeDown => "node down",
-            Cause::ZoneDown => "zone down",
-            Cause::Poison => "poison",
-            Cause::Network => "network",
-        }
+listed! {
+    /// What the stack has seen of a failure. It cannot see the fault behind it. Recoveries are
+    /// chosen by this.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(serde::Serialize, serde::Deserialize)]
+    pub enum Cause {
+        /// The process has ended.
+        Crash = "crash",
+        /// The operating system has killed the process for lack of memory.
+        OutOfMemory = "out of memory",
+        /// The process is there and does not respond, or says that it is not ready.
+        Hang = "hang",
+        /// Requests fail, though probes may pass.
+        Errors = "errors",
+        /// Work takes longer than usual, or than the same work elsewhere.
+        Latency = "latency",
+        /// The processor is slower than it should be.
+        SlowCpu = "slow cpu",
+        /// The disk is slower than it should be, or stands still.
+        SlowDisk = "slow disk",
+        /// The disk refuses writes for lack of space, or soon will.
+        DiskFull = "disk full",
+        /// Operations of the disk fail.
+        DiskErrors = "disk errors",
+        /// Memory has nearly run out, or soon will.
+        MemoryTrend = "memory trend",
+        /// File handles have nearly run out, or soon will.
+        Handles = "handles",
+        /// More requests wait than the agent can handle.
+        Queue = "queue",
+        /// The wall clock is off.
+        Clock = "clock",
+        /// State is damaged.
+        CorruptState = "corrupt state",
+        /// A start has not led to readiness in time.
+        StartFailed = "start failed",
+        /// The process ends again and again.
+        CrashLoop = "crash loop",
+        /// The last recovery could not be verified.
+        Unverified = "unverified",
+        /// The node is silent.
+        NodeDown = "node down",
+        /// Most nodes of the zone are silent.
+        ZoneDown = "zone down",
+        /// A request crashes the process that works on it.
+        Poison = "poison",
+        /// Messages are lost, late, duplicated or reordered.
+        Network = "network",
     }
 }
 
@@ -264,40 +211,23 @@ pub enum Level {
     Failed,
 }
 
-/// A recovery action: a rung of the ladder, mildest first.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
-)]
-pub enum Rung {
-    /// Wait and look again.
-    Retry,
-    /// Start the process again, with its state from the local disk.
-    Restart,
-    /// Start it with the state of an earlier checkpoint.
-    Restore,
-    /// Start it on another node.
-    Relocate,
-    /// Start it with the state of a copy on another node.
-    Rebuild,
-    /// Stop it, and send it no calls.
-    Isolate,
-}
-
-impl Rung {
-    /// Every action, mildest first.
-    pub const ALL: [Rung; 6] =
-        [Rung::Retry, Rung::Restart, Rung::Restore, Rung::Relocate, Rung::Rebuild, Rung::Isolate];
-
-    /// Its name in tables.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Rung::Retry => "retry",
-            Rung::Restart => "restart",
-            Rung::Restore => "restore",
-            Rung::Relocate => "relocate",
-            Rung::Rebuild => "rebuild",
-            Rung::Isolate => "isolate",
-        }
+listed! {
+    /// A recovery action: a rung of the ladder, mildest first.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(serde::Serialize, serde::Deserialize)]
+    pub enum Rung {
+        /// Wait and look again.
+        Retry = "retry",
+        /// Start the process again, with its state from the local disk.
+        Restart = "restart",
+        /// Start it with the state of an earlier checkpoint.
+        Restore = "restore",
+        /// Start it on another node.
+        Relocate = "relocate",
+        /// Start it with the state of a copy on another node.
+        Rebuild = "rebuild",
+        /// Stop it, and send it no calls.
+        Isolate = "isolate",
     }
 }
 
@@ -314,34 +244,16 @@ pub enum BreakerState {
     HalfOpen,
 }
 
-/// How serious a fault or an alert is.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
-)]
-pub enum Severity {
-    /// Worth knowing.
-    Info,
-    /// Something works, but worse than it should, or will fail soon.
-    Warning,
-    /// Something does not work.
-    Critical,
-}
-
-impl Severity {
-    /// Every severity, the least urgent first.
-    pub const ALL: [Severity; 3] = [Severity::Info, Severity::Warning, Severity::Critical];
-
-    /// Its name in files and tables.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Severity::Info => "info",
-            Severity::Warning => "warning",
-            Severity::Critical => "critical",
-        }
-    }
-
-    /// The severity of this name.
-    pub fn named(name: &str) -> Option<Severity> {
-        Severity::ALL.into_iter().find(|severity| severity.name() == name)
+listed! {
+    /// How serious a fault or an alert is. The least urgent comes first.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(serde::Serialize, serde::Deserialize)]
+    pub enum Severity {
+        /// Worth knowing.
+        Info = "info",
+        /// Something works, but worse than it should, or will fail soon.
+        Warning = "warning",
+        /// Something does not work.
+        Critical = "critical",
     }
 }

@@ -5,26 +5,29 @@
 //! from ours, so their times here are those that give the same time without a leader.
 //! [`System`](crate::advice::systems::System) has their own times and timers.
 
-use hms_machine::Duration;
+use hms_machine::{Duration, listed};
 
 use crate::settings::Settings;
 
-/// An implementation, or a publication, whose settings are known.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Preset {
-    /// etcd 3.5 and later.
-    Etcd,
-    /// The library `raft` of TiKV.
-    RaftRs,
-    /// The library `openraft`.
-    Openraft,
-    /// The library `raft` of HashiCorp, with its own defaults. Consul multiplies its times by 5.
-    Hashicorp,
-    /// Ongaro's thesis (2014).
-    RaftThesis,
-    /// Dynatune (Shiozaki and Nakamura, IPDPSW 2025), which sets its times by what the network
-    /// does.
-    Dynatune,
+listed! {
+    /// An implementation, or a publication, whose settings are known.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum Preset {
+        /// etcd 3.5 and later.
+        Etcd = "etcd",
+        /// The library `raft` of TiKV.
+        RaftRs = "raft-rs",
+        /// The library `openraft`.
+        Openraft = "openraft",
+        /// The library `raft` of HashiCorp, with its own defaults. Consul multiplies its times by
+        /// 5.
+        Hashicorp = "hashicorp",
+        /// Ongaro's thesis (2014).
+        RaftThesis = "raft-thesis",
+        /// Dynatune (Shiozaki and Nakamura, IPDPSW 2025), which sets its times by what the network
+        /// does.
+        Dynatune = "dynatune",
+    }
 }
 
 /// What a network does, for settings that follow it.
@@ -39,33 +42,6 @@ pub struct RoundTrips {
 }
 
 impl Preset {
-    /// Every preset.
-    pub const ALL: [Preset; 6] = [
-        Preset::Etcd,
-        Preset::RaftRs,
-        Preset::Openraft,
-        Preset::Hashicorp,
-        Preset::RaftThesis,
-        Preset::Dynatune,
-    ];
-
-    /// Its name in commands.
-    pub fn name(self) -> &'static str {
-        match self {
-            Preset::Etcd => "etcd",
-            Preset::RaftRs => "raft-rs",
-            Preset::Openraft => "openraft",
-            Preset::Hashicorp => "hashicorp",
-            Preset::RaftThesis => "raft-thesis",
-            Preset::Dynatune => "dynatune",
-        }
-    }
-
-    /// The preset of this name.
-    pub fn named(name: &str) -> Option<Preset> {
-        Preset::ALL.into_iter().find(|preset| preset.name() == name)
-    }
-
     /// Its settings. Only Dynatune asks what the network does.
     pub fn settings(self, round_trips: RoundTrips) -> Settings {
         let millis = Duration::from_millis;

@@ -1,44 +1,33 @@
 //! The decisions, and what a script sees for those of detector, supervisor and balancer.
 
-use hms_machine::{AgentId, Cause, Duration, Instant, NodeId, Rung};
+use hms_machine::{AgentId, Cause, Duration, Instant, NodeId, Rung, listed};
 
-/// What a script can decide in place of the stack.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Decision {
-    /// When to suspect a host.
-    Suspect,
-    /// How to recover a replica.
-    Recover,
-    /// Which replica gets a call.
-    Route,
-    /// Whether a replica takes a request.
-    Admit,
-    /// Whether a replica serves a request that has waited.
-    Dequeue,
-    /// What a replica attaches to a response.
-    Respond,
-    /// Whether a caller sends an attempt.
-    Permit,
-    /// What a caller learns from the end of an attempt.
-    Observe,
-    /// Whether and when a caller tries again.
-    Retry,
+listed! {
+    /// What a script can decide in place of the stack.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Decision {
+        /// When to suspect a host.
+        Suspect,
+        /// How to recover a replica.
+        Recover,
+        /// Which replica gets a call.
+        Route,
+        /// Whether a replica takes a request.
+        Admit,
+        /// Whether a replica serves a request that has waited.
+        Dequeue,
+        /// What a replica attaches to a response.
+        Respond,
+        /// Whether a caller sends an attempt.
+        Permit,
+        /// What a caller learns from the end of an attempt.
+        Observe,
+        /// Whether and when a caller tries again.
+        Retry,
+    }
 }
 
 impl Decision {
-    /// All of them.
-    pub const ALL: [Decision; 9] = [
-        Decision::Suspect,
-        Decision::Recover,
-        Decision::Route,
-        Decision::Admit,
-        Decision::Dequeue,
-        Decision::Respond,
-        Decision::Permit,
-        Decision::Observe,
-        Decision::Retry,
-    ];
-
     /// Whether a script of an earlier release may have a helper of this name, which must stay one.
     pub(crate) fn may_name_helper(self) -> bool {
         !matches!(self, Decision::Suspect | Decision::Recover | Decision::Route)

@@ -2,7 +2,7 @@
 //! more load, other faults, a slower network.
 
 use hms_inputs::{InputError, Inputs, Texts};
-use hms_machine::{Duration, Seed};
+use hms_machine::{Duration, Seed, listed};
 use hms_scenario::model::{Arrivals, Scenario, Service};
 use toml::{Table, Value};
 
@@ -11,21 +11,23 @@ use crate::goals::combination::NamedScenario;
 /// If a campaign has no more scenarios than this, all are altered in every way; otherwise each way
 /// is applied to this many.
 pub(crate) const SCENARIOS: usize = 2;
-/// How a scenario is altered.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Alteration {
-    /// No faults.
-    Calm,
-    /// No faults, but every service fails [`FEW_ERRORS`] of its requests.
-    FewErrors,
-    /// No faults, but [`HIGHER_LOAD`] times the load throughout.
-    HigherLoad,
-    /// No faults, but three times the load for a third of the time.
-    Surge,
-    /// The same scenario on a network that is twice as slow.
-    SlowNetwork,
-    /// Other faults: each of [`KINDS`] acts.
-    OtherFaults,
+listed! {
+    /// How a scenario is altered. Its name is a description that follows the scenario's name.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub(crate) enum Alteration {
+        /// No faults.
+        Calm = "without faults",
+        /// No faults, but every service fails [`FEW_ERRORS`] of its requests.
+        FewErrors = "with 2 % errors at every service",
+        /// No faults, but [`HIGHER_LOAD`] times the load throughout.
+        HigherLoad = "at 1.5 times the load",
+        /// No faults, but three times the load for a third of the time.
+        Surge = "with a surge of three times the load",
+        /// The same scenario on a network that is twice as slow.
+        SlowNetwork = "on a network twice as slow",
+        /// Other faults: each of [`KINDS`] acts.
+        OtherFaults = "with other faults",
+    }
 }
 
 /// What acts in [`Alteration::OtherFaults`]: a little of everything, gray failures and disks among
@@ -49,18 +51,6 @@ impl Alteration {
     /// The harsher conditions, in which the analysis tries it.
     pub(crate) const HARSH: [Alteration; 3] =
         [Alteration::OtherFaults, Alteration::Surge, Alteration::SlowNetwork];
-
-    /// A description that follows the scenario's name.
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Alteration::Calm => "without faults",
-            Alteration::FewErrors => "with 2 % errors at every service",
-            Alteration::HigherLoad => "at 1.5 times the load",
-            Alteration::Surge => "with a surge of three times the load",
-            Alteration::SlowNetwork => "on a network twice as slow",
-            Alteration::OtherFaults => "with other faults",
-        }
-    }
 
     /// The altered scenario.
     ///

@@ -1,24 +1,29 @@
 //! The components to which settings belong, with their titles and groups.
 
+use hms_machine::listed;
+
 use crate::Setting;
 
-/// Components that a person lets a search change together.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Group {
-    /// What notices a fault.
-    Detection,
-    /// What restarts and moves replicas.
-    Recovery,
-    /// What agrees on a leader and its decisions.
-    Coordination,
-    /// What acts on single calls.
-    Calls,
-    /// The number and the size of replicas.
-    Replicas,
-    /// What records, reports, and changes the configuration.
-    Other,
-    /// The user's own policies.
-    Script,
+listed! {
+    /// Components that a person lets a search change together. A form shows the groups in this
+    /// order.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum Group {
+        /// What notices a fault.
+        Detection,
+        /// What restarts and moves replicas.
+        Recovery,
+        /// What agrees on a leader and its decisions.
+        Coordination,
+        /// What acts on single calls.
+        Calls,
+        /// The number and the size of replicas.
+        Replicas,
+        /// What records, reports, and changes the configuration.
+        Other,
+        /// The user's own policies.
+        Script,
+    }
 }
 
 /// The name, title and group of each.
@@ -72,17 +77,6 @@ const COMPONENTS: &[(&str, &str, Group)] = &[
 ];
 
 impl Group {
-    /// Every group, in the order of a form.
-    pub const ALL: [Group; 7] = [
-        Group::Detection,
-        Group::Recovery,
-        Group::Coordination,
-        Group::Calls,
-        Group::Replicas,
-        Group::Other,
-        Group::Script,
-    ];
-
     /// Its name for people.
     pub fn title(self) -> &'static str {
         match self {

@@ -287,23 +287,15 @@ macro_rules! parameters {
 /// Declares an enum that can stand in a configuration, each variant with its name in files.
 macro_rules! choices {
     ($(#[$meta:meta])* $visibility:vis enum $name:ident { $($(#[$doc:meta])* $variant:ident = $text:literal,)* }) => {
-        $(#[$meta])*
-        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        $visibility enum $name { $($(#[$doc])* $variant,)* }
+        hms_machine::listed! {
+            $(#[$meta])*
+            #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+            $visibility enum $name { $($(#[$doc])* $variant = $text,)* }
+        }
 
         impl $name {
             /// The names in files, in the order of declaration.
             pub const NAMES: &'static [&'static str] = &[$($text),*];
-
-            /// The name in files.
-            pub const fn name(self) -> &'static str {
-                match self { $($name::$variant => $text),* }
-            }
-
-            /// The variant of this name.
-            pub fn named(name: &str) -> Option<Self> {
-                match name { $($text => Some($name::$variant),)* _ => None }
-            }
         }
 
         impl $crate::tunables::Field for $name {

@@ -5,6 +5,7 @@
 //! [`Judged::seeds_needed`] says how many seeds would decide it, if the figure stays the same: the
 //! width of an interval shrinks with the square root of their number.
 
+use hms_machine::listed;
 use serde::Serialize;
 
 use crate::statistics::Estimate;
@@ -57,18 +58,21 @@ impl Target {
     }
 }
 
-/// Whether a figure meets its target.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub enum TargetStatus {
-    /// Met: the whole interval is within the limit.
-    #[serde(rename = "reached")]
-    Met,
-    /// Missed: the whole interval is beyond the limit.
-    #[serde(rename = "missed")]
-    Missed,
-    /// Inconclusive: the interval contains the limit.
-    #[serde(rename = "not shown")]
-    Inconclusive,
+listed! {
+    /// Whether a figure meets its target. Its name is the value in `--json`, which keeps the words
+    /// of the first release.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+    pub enum TargetStatus {
+        /// Met: the whole interval is within the limit.
+        #[serde(rename = "reached")]
+        Met = "reached",
+        /// Missed: the whole interval is beyond the limit.
+        #[serde(rename = "missed")]
+        Missed = "missed",
+        /// Inconclusive: the interval contains the limit.
+        #[serde(rename = "not shown")]
+        Inconclusive = "not shown",
+    }
 }
 
 impl TargetStatus {
@@ -78,15 +82,6 @@ impl TargetStatus {
             TargetStatus::Met => "met",
             TargetStatus::Missed => "missed",
             TargetStatus::Inconclusive => "inconclusive",
-        }
-    }
-
-    /// The value in `--json`, which keeps the words of the first release.
-    pub fn name(self) -> &'static str {
-        match self {
-            TargetStatus::Met => "reached",
-            TargetStatus::Missed => "missed",
-            TargetStatus::Inconclusive => "not shown",
         }
     }
 }

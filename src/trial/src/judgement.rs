@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use hms_machine::format::compact;
+use hms_machine::listed;
 use serde::{Deserialize, Serialize};
 
 use crate::Entry;
@@ -119,35 +120,27 @@ pub enum Severity {
     Harm,
 }
 
-/// A way in which users suffer, the most serious first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Figure {
-    /// The share of the cases in which most requests still fail at the end.
-    Collapse,
-    /// The error rate.
-    Errors,
-    /// The share of the requests for which a write is executed twice.
-    DuplicateWrites,
-    /// The 95th percentile of the latency, in seconds.
-    Latency,
-    /// The replicas that are not ready minutes after the fault.
-    LostReplicas,
-    /// The restarts of a workload that gets no requests.
-    Restarts,
+listed! {
+    /// A way in which users suffer, the most serious first.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Figure {
+        /// The share of the cases in which most requests still fail at the end.
+        Collapse,
+        /// The error rate.
+        Errors,
+        /// The share of the requests for which a write is executed twice.
+        DuplicateWrites,
+        /// The 95th percentile of the latency, in seconds.
+        Latency,
+        /// The replicas that are not ready minutes after the fault.
+        LostReplicas,
+        /// The restarts of a workload that gets no requests.
+        Restarts,
+    }
 }
 
 impl Figure {
-    /// All of them, in their order.
-    pub const ALL: [Figure; 6] = [
-        Figure::Collapse,
-        Figure::Errors,
-        Figure::DuplicateWrites,
-        Figure::Latency,
-        Figure::LostReplicas,
-        Figure::Restarts,
-    ];
-
     /// Whether each entry has its own value.
     pub fn is_of_entry(self) -> bool {
         !matches!(self, Figure::LostReplicas | Figure::Restarts)

@@ -2,42 +2,27 @@
 //! simulator and of the trace as rows.
 
 use hms_machine::sort::SharedSort;
-use hms_machine::{BreakerState, Component, Duration, Instant, Reason, Record, ServiceId};
+use hms_machine::{BreakerState, Component, Duration, Instant, Reason, Record, ServiceId, listed};
 use hms_scenario::model::Scenario;
 use hms_sim::services::placement::Placement;
 use hms_sim::world::{Recorder, Stage, TraceKind};
 use hms_stack::parameter_behind;
 
-/// What a row counts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Subject {
-    /// Requests of clients that failed, by the service at which they failed.
-    Failed,
-    /// Client requests that got a fallback response, by the service whose response it replaced.
-    Fallback,
-    /// Attempts of calls to the service, by how they ended; one that another attempt has made good
-    /// counts all the same.
-    Attempt,
-    /// What callers did about the service.
-    Action,
-    /// Time of the service's requests and of its callers.
-    Time,
-}
-
-impl Subject {
-    /// Every subject, in order.
-    pub const ALL: [Subject; 5] =
-        [Subject::Failed, Subject::Fallback, Subject::Attempt, Subject::Action, Subject::Time];
-
-    /// Its name in tables.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Subject::Failed => "lost",
-            Subject::Fallback => "substituted",
-            Subject::Attempt => "attempt",
-            Subject::Action => "action",
-            Subject::Time => "time",
-        }
+listed! {
+    /// What a row counts.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum Subject {
+        /// Requests of clients that failed, by the service at which they failed.
+        Failed = "lost",
+        /// Client requests that got a fallback response, by the service whose response it replaced.
+        Fallback = "substituted",
+        /// Attempts of calls to the service, by how they ended; one that another attempt has made
+        /// good counts all the same.
+        Attempt = "attempt",
+        /// What callers did about the service.
+        Action = "action",
+        /// Time of the service's requests and of its callers.
+        Time = "time",
     }
 }
 

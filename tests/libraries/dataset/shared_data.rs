@@ -100,7 +100,7 @@ fn assert_statistics(trace: &FaultTrace, published: &Value, what: &str) {
         }
     }
     for cause in Cause::ALL {
-        match (summary.cause_share.get(cause), &published["cause_share"][cause.name()]) {
+        match (summary.cause_share.get(&cause), &published["cause_share"][cause.name()]) {
             (None, Value::Null) => {}
             (share, published) => assert_near(
                 share.copied().unwrap_or(0.0),

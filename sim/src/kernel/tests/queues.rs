@@ -4,38 +4,31 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
+use hms_machine::listed;
+
 use super::super::queue::{Entry, Item, Queue, QueueKind};
 use super::SplitMix;
 
-#[derive(Clone, Copy, Debug, PartialEq)]
-enum Increments {
-    Exponential,
-    Uniform,
-    Bimodal,
-    /// Half of all increments are zero, the others few and alike.
-    Ties,
-    /// Everything falls on multiples of a million.
-    Grid,
-    /// Every order of magnitude, from one nanosecond to days.
-    HugeJumps,
-    /// The first pending entries lie far away, and the later the run, the closer together.
-    DecreasingGaps,
-    /// As uniform, in the last microseconds of time.
-    EndOfTime,
+listed! {
+    #[derive(Clone, Copy, Debug, PartialEq)]
+    enum Increments {
+        Exponential,
+        Uniform,
+        Bimodal,
+        /// Half of all increments are zero, the others few and alike.
+        Ties,
+        /// Everything falls on multiples of a million.
+        Grid,
+        /// Every order of magnitude, from one nanosecond to days.
+        HugeJumps,
+        /// The first pending entries lie far away, and the later the run, the closer together.
+        DecreasingGaps,
+        /// As uniform, in the last microseconds of time.
+        EndOfTime,
+    }
 }
 
 impl Increments {
-    const ALL: [Increments; 8] = [
-        Increments::Exponential,
-        Increments::Uniform,
-        Increments::Bimodal,
-        Increments::Ties,
-        Increments::Grid,
-        Increments::HugeJumps,
-        Increments::DecreasingGaps,
-        Increments::EndOfTime,
-    ];
-
     fn start(self) -> u64 {
         if self == Increments::EndOfTime { u64::MAX - 100_000 } else { 0 }
     }

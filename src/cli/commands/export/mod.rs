@@ -94,7 +94,7 @@ impl From<TableError> for Failure {
 
 #[expect(clippy::needless_pass_by_value, reason = "the parser hands over a String")]
 fn format(name: String) -> Format {
-    Format::from_name(&name).expect("only names of formats are admitted")
+    Format::named(&name).expect("only names of formats are admitted")
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "the parser hands over a String")]
@@ -131,7 +131,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         FolderKind::Run => {
             let results = hms_results::read(&folder)?;
             FolderKind::Run.file(&folder, table)?;
-            let table = Table::from_name(table).expect("a run has every table of this kind");
+            let table = Table::named(table).expect("a run has every table of this kind");
             Box::new(move |out| export(&results, table, format, out))
         }
         kind @ (FolderKind::Sweep | FolderKind::Search | FolderKind::Algorithms) => {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use hms_machine::{Distribution, DistributionError, ShapeScale};
+use hms_machine::{Distribution, DistributionError, ShapeScale, listed};
 use serde::{Deserialize, Serialize};
 
 /// A distribution of positive values. `scale`, `mean`, and the variable whose logarithm `mu` and
@@ -42,35 +42,23 @@ pub enum Model {
     },
 }
 
-/// The name of a family, as written in files.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Family {
-    /// One parameter: the mean.
-    Exponential,
-    /// Shape and scale.
-    Weibull,
-    /// Mean and standard deviation of the logarithm.
-    LogNormal,
-    /// Shape and scale.
-    Gamma,
+listed! {
+    /// The name of a family, as written in files.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+    #[serde(rename_all = "lowercase")]
+    pub enum Family {
+        /// One parameter: the mean.
+        Exponential = "exponential",
+        /// Shape and scale.
+        Weibull = "weibull",
+        /// Mean and standard deviation of the logarithm.
+        LogNormal = "lognormal",
+        /// Shape and scale.
+        Gamma = "gamma",
+    }
 }
 
 impl Family {
-    /// Every family.
-    pub const ALL: [Family; 4] =
-        [Family::Exponential, Family::Weibull, Family::LogNormal, Family::Gamma];
-
-    /// The word used in files.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Family::Exponential => "exponential",
-            Family::Weibull => "weibull",
-            Family::LogNormal => "lognormal",
-            Family::Gamma => "gamma",
-        }
-    }
-
     /// How many parameters are estimated.
     pub const fn parameters(self) -> usize {
         match self {

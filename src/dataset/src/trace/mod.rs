@@ -86,18 +86,10 @@ pub struct TraceRow {
 
 macro_rules! words {
     ($(#[$doc:meta])* $name:ident { $($(#[$variant_doc:meta])* $variant:ident = $word:literal),+ $(,)? }) => {
-        $(#[$doc])*
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        pub enum $name { $($(#[$variant_doc])* $variant),+ }
-
-        impl $name {
-            /// Every value, in the order of declaration.
-            pub const ALL: &'static [$name] = &[$($name::$variant),+];
-
-            /// The word used in files.
-            pub const fn name(self) -> &'static str {
-                match self { $($name::$variant => $word),+ }
-            }
+        hms_machine::listed! {
+            $(#[$doc])*
+            #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+            pub enum $name { $($(#[$variant_doc])* $variant = $word,)+ }
         }
 
         impl fmt::Display for $name {

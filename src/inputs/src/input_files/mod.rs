@@ -5,6 +5,7 @@ mod stack;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use hms_machine::listed;
 use hms_scenario::{Problem, render_all};
 use hms_stack::Configuration;
 use thiserror::Error;
@@ -65,30 +66,22 @@ fn read_any(path: &Path) -> Result<String, InputError> {
     read_text(path).map_err(|FileError { path, source, .. }| InputError::Read { path, source })
 }
 
-/// Recognises the kind of a file by its content.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FileKind {
-    /// A scenario; also what cannot be recognised.
-    Scenario,
-    /// A stack configuration.
-    Stack,
-    /// A campaign of `hms sweep`.
-    Campaign,
-    /// An optimization campaign.
-    Evolution,
+listed! {
+    /// Recognises the kind of a file by its content.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum FileKind {
+        /// A scenario; also what cannot be recognised.
+        Scenario = "scenario",
+        /// A stack configuration.
+        Stack = "stack configuration",
+        /// A campaign of `hms sweep`.
+        Campaign = "campaign",
+        /// An optimization campaign.
+        Evolution = "optimization campaign",
+    }
 }
 
 impl FileKind {
-    /// The name in messages.
-    pub fn name(self) -> &'static str {
-        match self {
-            FileKind::Scenario => "scenario",
-            FileKind::Stack => "stack configuration",
-            FileKind::Campaign => "campaign",
-            FileKind::Evolution => "optimization campaign",
-        }
-    }
-
     /// The kind of a file with this text. Its tables decide: some occur in one kind only. A broken
     /// file must be recognised as well, so the text is read line by line.
     pub fn of(text: &str) -> FileKind {

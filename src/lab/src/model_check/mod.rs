@@ -24,8 +24,8 @@ use hms_interop::model::Model;
 use hms_interop::note::{Note, NoteKind};
 use hms_interop::scenario::BadOption;
 use hms_interop::settings::names::Names;
-use hms_machine::Duration;
 use hms_machine::sorted::SortedMap;
+use hms_machine::{Duration, listed};
 use hms_sim::kernel::RunError;
 
 use crate::Stop;
@@ -69,19 +69,21 @@ pub struct Row {
     pub simulated: Side,
 }
 
-/// What is compared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Figure {
-    /// Requests per second.
-    Rate,
-    /// The median latency.
-    P50,
-    /// The 95th percentile.
-    P95,
-    /// The 99th percentile.
-    P99,
-    /// The share of the requests that failed.
-    Errors,
+listed! {
+    /// What is compared.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Figure {
+        /// Requests per second.
+        Rate = "rate",
+        /// The median latency.
+        P50 = "p50",
+        /// The 95th percentile.
+        P95 = "p95",
+        /// The 99th percentile.
+        P99 = "p99",
+        /// The share of the requests that failed.
+        Errors = "errors",
+    }
 }
 
 /// Whether the scenario behaves as the traces do.
@@ -131,23 +133,6 @@ pub enum Error {
     /// The simulation was stopped, or has exceeded a budget.
     #[error(transparent)]
     Simulation(#[from] RunError),
-}
-
-impl Figure {
-    /// Every figure, in the order of tables.
-    pub const ALL: [Figure; 5] =
-        [Figure::Rate, Figure::P50, Figure::P95, Figure::P99, Figure::Errors];
-
-    /// Its name in tables and in JSON.
-    pub fn name(self) -> &'static str {
-        match self {
-            Figure::Rate => "rate",
-            Figure::P50 => "p50",
-            Figure::P95 => "p95",
-            Figure::P99 => "p99",
-            Figure::Errors => "errors",
-        }
-    }
 }
 
 impl Side {

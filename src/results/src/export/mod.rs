@@ -9,6 +9,7 @@ mod sheet;
 
 use std::io::{self, Write};
 
+use hms_machine::listed;
 use polars::prelude::{DataFrame, PolarsError};
 use thiserror::Error;
 
@@ -21,16 +22,18 @@ pub use sheet::{Sheet, SheetColumn, Values};
 /// Rows read and written at a time, which bounds memory.
 const BATCH_ROWS: u64 = 1 << 18;
 
-/// A format to write a table in.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Format {
-    /// Comma-separated values with a header (RFC 4180). A null is an empty field, and text such as
-    /// `=1+2` has an apostrophe before it.
-    Csv,
-    /// One JSON object per line. A null is `null`.
-    JsonLines,
-    /// Parquet, as written in the folder.
-    Parquet,
+listed! {
+    /// A format to write a table in.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Format {
+        /// Comma-separated values with a header (RFC 4180). A null is an empty field, and text such
+        /// as `=1+2` has an apostrophe before it.
+        Csv = "csv",
+        /// One JSON object per line. A null is `null`.
+        JsonLines = "jsonl",
+        /// Parquet, as written in the folder.
+        Parquet = "parquet",
+    }
 }
 
 /// Why a table cannot be exported.
@@ -45,25 +48,6 @@ pub enum ExportError {
     /// A row cannot be put in the format.
     #[error("cannot convert the table to this format: {0}")]
     Format(#[from] PolarsError),
-}
-
-impl Format {
-    /// Every format.
-    pub const ALL: [Format; 3] = [Format::Csv, Format::JsonLines, Format::Parquet];
-
-    /// Name in commands, and the usual ending of file names.
-    pub fn name(self) -> &'static str {
-        match self {
-            Format::Csv => "csv",
-            Format::JsonLines => "jsonl",
-            Format::Parquet => "parquet",
-        }
-    }
-
-    /// The format of that name.
-    pub fn from_name(name: &str) -> Option<Format> {
-        Format::ALL.into_iter().find(|format| format.name() == name)
-    }
 }
 
 /// Writes a table of `results` to `out`; gives the number of rows.

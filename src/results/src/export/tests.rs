@@ -67,7 +67,7 @@ fn parquet_is_the_file_of_the_folder() {
 #[test]
 fn formats_are_found_by_their_names() {
     for format in Format::ALL {
-        assert_eq!(Format::from_name(format.name()), Some(format));
+        assert_eq!(Format::named(format.name()), Some(format));
     }
-    assert_eq!(Format::from_name("xls"), None);
+    assert_eq!(Format::named("xls"), None);
 }

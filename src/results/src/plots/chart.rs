@@ -1,5 +1,7 @@
 //! A chart as data. Files, Python and the app all draw from it.
 
+use hms_machine::listed;
+
 use super::canvas::Color;
 
 /// Curves over one pair of axes.
@@ -66,31 +68,23 @@ pub struct ChartCurve {
     pub color: Option<usize>,
 }
 
-/// What a curve stands for, which decides its color and whether its line is dashed.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum CurveRole {
-    /// Anything; each such curve has a color of its own.
-    #[default]
-    Data,
-    /// The settings of today.
-    Baseline,
-    /// What is chosen or recommended.
-    Result,
-    /// Something else to compare with.
-    Reference,
+listed! {
+    /// What a curve stands for, which decides its color and whether its line is dashed.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+    pub enum CurveRole {
+        /// Anything; each such curve has a color of its own.
+        #[default]
+        Data = "data",
+        /// The settings of today.
+        Baseline = "baseline",
+        /// What is chosen or recommended.
+        Result = "result",
+        /// Something else to compare with.
+        Reference = "reference",
+    }
 }
 
 impl CurveRole {
-    /// Its name.
-    pub fn name(self) -> &'static str {
-        match self {
-            CurveRole::Data => "data",
-            CurveRole::Baseline => "baseline",
-            CurveRole::Result => "result",
-            CurveRole::Reference => "reference",
-        }
-    }
-
     /// Whether a line of it is dashed.
     pub fn is_dashed(self) -> bool {
         matches!(self, CurveRole::Baseline | CurveRole::Reference)

@@ -26,6 +26,8 @@ mod timeline;
 #[cfg(test)]
 mod tests;
 
+use hms_machine::listed;
+
 pub use bars::{Bars, draw_bars};
 pub use canvas::encode as encode_png;
 pub use chart::{BASELINE_COLOR, CURVE_COLORS, Chart, ChartCurve, CurveRole, HeatMap, YOURS};
@@ -35,27 +37,31 @@ pub use learning::LearningCurve;
 pub use model_check::{ModelRow, ModelSide, draw_model_check};
 pub use run::{Change, Curve, Fault, Interval, Run};
 
-/// A chart.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
-    /// One lane per incident, or per kind of fault if there are many: fault, first detection,
-    /// recovery; goodput below.
-    Timeline,
-    /// Successful and failed requests, availability, and latency over time, with faults shaded.
-    Goodput,
-    /// How many requests succeeded, and how many ended, within a time; and the tail of it.
-    Latency,
-    /// The error rate over time, with each change of the configuration and its reason.
-    Learning,
+listed! {
+    /// A chart.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Kind {
+        /// One lane per incident, or per kind of fault if there are many: fault, first detection,
+        /// recovery; goodput below.
+        Timeline = "timeline",
+        /// Successful and failed requests, availability, and latency over time, with faults shaded.
+        Goodput = "goodput",
+        /// How many requests succeeded, and how many ended, within a time; and the tail of it.
+        Latency = "latency",
+        /// The error rate over time, with each change of the configuration and its reason.
+        Learning = "learning",
+    }
 }
 
-/// A format of pictures.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Format {
-    /// Scalable; text stays text.
-    Svg,
-    /// 1,200 pixels wide.
-    Png,
+listed! {
+    /// A format of pictures.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Format {
+        /// Scalable; text stays text.
+        Svg = "svg",
+        /// 1,200 pixels wide.
+        Png = "png",
+    }
 }
 
 /// Light or dark.
@@ -69,35 +75,9 @@ pub enum Tone {
 }
 
 impl Kind {
-    /// Every picture.
-    pub const ALL: [Kind; 4] = [Kind::Timeline, Kind::Goodput, Kind::Latency, Kind::Learning];
-
-    /// Name in commands and file names.
-    pub fn name(self) -> &'static str {
-        match self {
-            Kind::Timeline => "timeline",
-            Kind::Goodput => "goodput",
-            Kind::Latency => "latency",
-            Kind::Learning => "learning",
-        }
-    }
-
     /// Whether it has anything to show of a run that the others do not.
     pub fn suits(self, run: &Run) -> bool {
         self != Kind::Learning || run.changes.iter().any(Change::was_tried)
-    }
-}
-
-impl Format {
-    /// Every format.
-    pub const ALL: [Format; 2] = [Format::Svg, Format::Png];
-
-    /// Name in commands, and the ending of file names.
-    pub fn name(self) -> &'static str {
-        match self {
-            Format::Svg => "svg",
-            Format::Png => "png",
-        }
     }
 }
 

@@ -64,7 +64,7 @@ impl Columns {
                 Note {
                     unit: text("unit"),
                     help: text("description"),
-                    role: Role::from_name(&text("role")),
+                    role: Role::named(&text("role")),
                 },
             ))
         };

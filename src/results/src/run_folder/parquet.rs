@@ -6,6 +6,7 @@ use std::fs::File;
 use std::io::Write;
 use std::sync::Arc;
 
+use hms_machine::listed;
 use polars::io::parquet::write::BatchedWriter;
 use polars::prelude::*;
 use polars_parquet::write::schema_to_metadata_key;
@@ -60,32 +61,16 @@ impl<W: Write> TableWriter<W> {
     }
 }
 
-/// What a column of a search's table is to the search.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
-    /// An objective.
-    Objective,
-    /// By how much a constraint is missed.
-    Constraint,
-    /// A parameter of the stack.
-    Parameter,
-}
-
-impl Role {
-    const ALL: [Role; 3] = [Role::Objective, Role::Constraint, Role::Parameter];
-
-    /// Its name in the metadata of a column.
-    pub fn name(self) -> &'static str {
-        match self {
-            Role::Objective => "objective",
-            Role::Constraint => "constraint",
-            Role::Parameter => "parameter",
-        }
-    }
-
-    /// The role of that name.
-    pub(super) fn from_name(name: &str) -> Option<Role> {
-        Role::ALL.into_iter().find(|role| role.name() == name)
+listed! {
+    /// What a column of a search's table is to the search.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Role {
+        /// An objective.
+        Objective = "objective",
+        /// By how much a constraint is missed.
+        Constraint = "constraint",
+        /// A parameter of the stack.
+        Parameter = "parameter",
     }
 }
 

@@ -3,6 +3,7 @@
 
 use std::fmt::Write as _;
 
+use hms_machine::listed;
 use hms_trial::DEFINITIONS;
 use polars::prelude::{DataType, Field, Schema};
 
@@ -12,48 +13,52 @@ use polars::prelude::{DataType, Field, Schema};
 /// normal.
 pub const SCHEMA_VERSION: u32 = 2;
 
-/// A table of a results folder.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Table {
-    /// One row per run: what was run, and every objective.
-    Runs,
-    /// One row per run and load: its requests by outcome.
-    Loads,
-    /// Histograms of latencies.
-    Latencies,
-    /// One row per fault that was scheduled and began.
-    Incidents,
-    /// What happened in each interval of simulated time.
-    Series,
-    /// The trace.
-    Events,
-    /// Why requests and calls failed, and how time was spent, by service.
-    Reasons,
-    /// The scenario's own objectives, and whether they were kept.
-    Slos,
-    /// One row per outage of clients, whatever its cause.
-    Outages,
-    /// The alerts that nodes have sent to their receivers.
-    Alerts,
-    /// The changes of configuration, and the plans of the optimizer.
-    Changes,
+listed! {
+    /// A table of a results folder. The tables are written in this order.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum Table {
+        /// One row per run: what was run, and every objective.
+        Runs = "runs",
+        /// One row per run and load: its requests by outcome.
+        Loads = "loads",
+        /// Histograms of latencies.
+        Latencies = "latencies",
+        /// One row per fault that was scheduled and began.
+        Incidents = "incidents",
+        /// What happened in each interval of simulated time.
+        Series = "series",
+        /// The trace.
+        Events = "events",
+        /// Why requests and calls failed, and how time was spent, by service.
+        Reasons = "reasons",
+        /// The scenario's own objectives, and whether they were kept.
+        Slos = "slos",
+        /// One row per outage of clients, whatever its cause.
+        Outages = "outages",
+        /// The alerts that nodes have sent to their receivers.
+        Alerts = "alerts",
+        /// The changes of configuration, and the plans of the optimizer.
+        Changes = "changes",
+    }
 }
 
-/// Type of a column's values.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ColumnKind {
-    /// UTF-8.
-    Text,
-    /// Signed, 64 bits: times, counts. Differences may be taken without care.
-    Integer,
-    /// Unsigned, 64 bits: seeds.
-    Unsigned,
-    /// Unsigned, 32 bits: index of a node, agent or fault.
-    Id,
-    /// 64 bits.
-    Float,
-    /// True or false.
-    Flag,
+listed! {
+    /// Type of a column's values. Its name is Arrow's.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum ColumnKind {
+        /// UTF-8.
+        Text = "string",
+        /// Signed, 64 bits: times, counts. Differences may be taken without care.
+        Integer = "int64",
+        /// Unsigned, 64 bits: seeds.
+        Unsigned = "uint64",
+        /// Unsigned, 32 bits: index of a node, agent or fault.
+        Id = "uint32",
+        /// 64 bits.
+        Float = "double",
+        /// True or false.
+        Flag = "bool",
+    }
 }
 
 /// A column of a table.
@@ -81,18 +86,6 @@ impl ColumnKind {
             ColumnKind::Id => DataType::UInt32,
             ColumnKind::Float => DataType::Float64,
             ColumnKind::Flag => DataType::Boolean,
-        }
-    }
-
-    /// The type's name in the reference, which is Arrow's.
-    pub fn name(self) -> &'static str {
-        match self {
-            ColumnKind::Text => "string",
-            ColumnKind::Integer => "int64",
-            ColumnKind::Unsigned => "uint64",
-            ColumnKind::Id => "uint32",
-            ColumnKind::Float => "double",
-            ColumnKind::Flag => "bool",
         }
     }
 }
@@ -366,43 +359,6 @@ const CHANGES: &[ColumnDefinition] = columns! {
 };
 
 impl Table {
-    /// Every table, in the order in which they are written.
-    pub const ALL: [Table; 11] = [
-        Table::Runs,
-        Table::Loads,
-        Table::Latencies,
-        Table::Incidents,
-        Table::Series,
-        Table::Events,
-        Table::Reasons,
-        Table::Slos,
-        Table::Outages,
-        Table::Alerts,
-        Table::Changes,
-    ];
-
-    /// Name in commands, metadata and file names.
-    pub fn name(self) -> &'static str {
-        match self {
-            Table::Runs => "runs",
-            Table::Loads => "loads",
-            Table::Latencies => "latencies",
-            Table::Incidents => "incidents",
-            Table::Series => "series",
-            Table::Events => "events",
-            Table::Reasons => "reasons",
-            Table::Slos => "slos",
-            Table::Outages => "outages",
-            Table::Alerts => "alerts",
-            Table::Changes => "changes",
-        }
-    }
-
-    /// The table of that name.
-    pub fn from_name(name: &str) -> Option<Table> {
-        Table::ALL.into_iter().find(|table| table.name() == name)
-    }
-
     /// Its file in a results folder.
     pub fn file(self) -> String {
         format!("{}.parquet", self.name())

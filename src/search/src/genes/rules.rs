@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use hms_inputs::parameters::number;
+use hms_machine::listed;
 use hms_machine::sort::SharedSort;
 use hms_settings::Key;
 use hms_stack::Value;
@@ -41,24 +42,22 @@ const WAITS: [&str; 20] = [
 const TIMES_P99: f64 = 3.0;
 const ON: Value = Value::Switch(true);
 
-/// A rule by hand.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Rule {
-    /// Least connections, a timeout of three times the p99, and one retry of reads.
-    OfThumb,
-    /// Outlier detection, retries of errors, a preStop sleep, and a readiness probe every 2 s.
-    Checklist,
-    /// Every wait is the shortest that the search offers for all its places at once.
-    ShortestWaits,
-    /// Every wait is half as long as today.
-    HalvedWaits,
+listed! {
+    /// A rule by hand.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Rule {
+        /// Least connections, a timeout of three times the p99, and one retry of reads.
+        OfThumb,
+        /// Outlier detection, retries of errors, a preStop sleep, and a readiness probe every 2 s.
+        Checklist,
+        /// Every wait is the shortest that the search offers for all its places at once.
+        ShortestWaits,
+        /// Every wait is half as long as today.
+        HalvedWaits,
+    }
 }
 
 impl Rule {
-    /// All of them.
-    pub const ALL: [Rule; 4] =
-        [Rule::OfThumb, Rule::Checklist, Rule::ShortestWaits, Rule::HalvedWaits];
-
     /// Its name as a method of the benchmark.
     pub fn key(self) -> &'static str {
         match self {

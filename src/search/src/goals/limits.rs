@@ -5,46 +5,51 @@
 //! is made from [`Constraint::limit`] and [`Constraint::price`].
 
 use hms_machine::format::compact;
+use hms_machine::listed;
 use hms_study::units::{percent, time_text};
 use hms_trial::ObjectiveKind;
 use serde::{Deserialize, Serialize};
 
 use super::figures::Figures;
 
-/// A figure that a candidate may not make much worse than it is in the baseline, or has to pay for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Constraint {
-    /// The error rate.
-    ErrorRate,
-    /// Requests without a full response, that is errors and fallback responses.
-    FullResponses,
-    /// Failed asynchronous calls, which no client notices.
-    AsyncCalls,
-    /// SLOs that are missed, as a share of all runs and SLOs.
-    MissedSlos,
-    /// The median latency. It binds where errors hold the p99 at the deadline. Failed requests
-    /// count, or serving the slow ones would look like harm.
-    MedianLatency,
-    /// The p99 latency.
-    TailLatency,
-    /// The load on dependencies. Its limit is Envoy's default retry budget.
-    Attempts,
-    /// Replica-seconds.
-    Replicas,
-    /// Writes executed twice. The same count varies by a hundredth as a share of the requests that
-    /// have ended.
-    DuplicateWrites,
-    /// False alarms.
-    FalseAlarms,
-    /// Recovery actions, also those that are cancelled.
-    Recoveries,
-    /// The stack's CPU time.
-    Overhead,
-    /// Acknowledged entries that are lost.
-    StateLost,
-    /// Replicas with two ready processes. Its limit binds only where a service has state or a lease.
-    StartedTwice,
+listed! {
+    /// A figure that a candidate may not make much worse than it is in the baseline, or has to pay
+    /// for.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Constraint {
+        /// The error rate.
+        ErrorRate,
+        /// Requests without a full response, that is errors and fallback responses.
+        FullResponses,
+        /// Failed asynchronous calls, which no client notices.
+        AsyncCalls,
+        /// SLOs that are missed, as a share of all runs and SLOs.
+        MissedSlos,
+        /// The median latency. It binds where errors hold the p99 at the deadline. Failed requests
+        /// count, or serving the slow ones would look like harm.
+        MedianLatency,
+        /// The p99 latency.
+        TailLatency,
+        /// The load on dependencies. Its limit is Envoy's default retry budget.
+        Attempts,
+        /// Replica-seconds.
+        Replicas,
+        /// Writes executed twice. The same count varies by a hundredth as a share of the requests
+        /// that have ended.
+        DuplicateWrites,
+        /// False alarms.
+        FalseAlarms,
+        /// Recovery actions, also those that are cancelled.
+        Recoveries,
+        /// The stack's CPU time.
+        Overhead,
+        /// Acknowledged entries that are lost.
+        StateLost,
+        /// Replicas with two ready processes. Its limit binds only where a service has state or a
+        /// lease.
+        StartedTwice,
+    }
 }
 
 /// The most that a candidate may have: the baseline's value times `factor`, plus `margin`.
@@ -71,24 +76,6 @@ impl Price {
 }
 
 impl Constraint {
-    /// All of them.
-    pub const ALL: [Constraint; 14] = [
-        Constraint::ErrorRate,
-        Constraint::FullResponses,
-        Constraint::AsyncCalls,
-        Constraint::MissedSlos,
-        Constraint::MedianLatency,
-        Constraint::TailLatency,
-        Constraint::Attempts,
-        Constraint::Replicas,
-        Constraint::DuplicateWrites,
-        Constraint::FalseAlarms,
-        Constraint::Recoveries,
-        Constraint::Overhead,
-        Constraint::StateLost,
-        Constraint::StartedTwice,
-    ];
-
     /// The objectives of a trial that it limits, its own first.
     pub(crate) fn objectives(self) -> &'static [ObjectiveKind] {
         match self {

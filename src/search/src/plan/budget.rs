@@ -4,6 +4,7 @@
 //! use its own share and what earlier stages have left, but nothing of a later one's. So the gate
 //! and the verdict always have theirs. Only the verdict may take the share of the explanation too.
 
+use hms_machine::listed;
 use hms_study::outcomes::SERVICES_SAMPLED;
 
 use super::SearchPlan;
@@ -55,22 +56,19 @@ const LAST_GENERATION_MEMBERS: u64 = 12;
 /// The share of a stage whose trials depend on the winner, as a multiple of the usual ones.
 const LEEWAY: u64 = 2;
 
-/// A part of a search that has a share of the budget, in their order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Share {
-    /// With the gate's early look at the leader, and with polishing.
-    Generations,
-    Choice,
-    /// With the repairs, and the polishing and the choices that follow them.
-    Gate,
-    Verdict,
-    /// Second answers, evidence, curves and advice.
-    Explanation,
-}
-
-impl Share {
-    pub(crate) const ALL: [Share; 5] =
-        [Share::Generations, Share::Choice, Share::Gate, Share::Verdict, Share::Explanation];
+listed! {
+    /// A part of a search that has a share of the budget, in their order.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub(crate) enum Share {
+        /// With the gate's early look at the leader, and with polishing.
+        Generations,
+        Choice,
+        /// With the repairs, and the polishing and the choices that follow them.
+        Gate,
+        Verdict,
+        /// Second answers, evidence, curves and advice.
+        Explanation,
+    }
 }
 
 /// Numbers of trials at the sizes of the generations, of the survivors and of the verdict.

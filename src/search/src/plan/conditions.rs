@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use hms_inputs::{InputError, Inputs};
+use hms_machine::listed;
 use hms_study::outcomes::Occasion;
 use serde::{Deserialize, Serialize};
 
@@ -14,18 +15,20 @@ use crate::alterations::{Alteration, SCENARIOS};
 
 use crate::goals::limits::Constraint;
 
-/// The scenario, or a variant of it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Condition {
-    /// The scenario as it is.
-    Scenario,
-    /// Without its faults.
-    NoFaults,
-    /// Without its faults, but every service fails 2 % of its requests.
-    FewErrors,
-    /// Without its faults, at 1.5 times the load.
-    HigherLoad,
+listed! {
+    /// The scenario, or a variant of it.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Condition {
+        /// The scenario as it is.
+        Scenario,
+        /// Without its faults.
+        NoFaults,
+        /// Without its faults, but every service fails 2 % of its requests.
+        FewErrors,
+        /// Without its faults, at 1.5 times the load.
+        HigherLoad,
+    }
 }
 
 impl Condition {
@@ -35,10 +38,6 @@ impl Condition {
         self != Condition::Scenario
             && matches!(limit, Constraint::ErrorRate | Constraint::FullResponses)
     }
-
-    /// All of them, the scenario first.
-    pub const ALL: [Condition; 4] =
-        [Condition::Scenario, Condition::NoFaults, Condition::FewErrors, Condition::HigherLoad];
 
     /// How it differs from the scenario.
     fn alteration(self) -> Option<Alteration> {

@@ -3,6 +3,7 @@
 //! The constants are chosen by hand; `hms bench search` shows their effect.
 
 use hms_inputs::Inputs;
+use hms_machine::listed;
 
 use super::budget::Share;
 use super::conditions::Condition;
@@ -63,21 +64,21 @@ impl Stage {
     }
 }
 
-/// A part of the genetic search. The benchmark can leave it out, to measure what it gains.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Part {
-    /// It starts from the rules by hand.
-    Starts,
-    /// A new candidate first runs the cases in which it can differ most from its parent.
-    Focus,
-    /// The leader gets the remedies of the other members, and those that have helped in some case.
-    Crossover,
+listed! {
+    /// A part of the genetic search. The benchmark can leave it out, to measure what it gains.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Part {
+        /// It starts from the rules by hand.
+        Starts,
+        /// A new candidate first runs the cases in which it can differ most from its parent.
+        Focus,
+        /// The leader gets the remedies of the other members, and those that have helped in some
+        /// case.
+        Crossover,
+    }
 }
 
 impl Part {
-    /// All of them.
-    pub const ALL: [Part; 3] = [Part::Starts, Part::Focus, Part::Crossover];
-
     /// Its name in flags.
     pub fn key(self) -> &'static str {
         match self {
@@ -97,25 +98,16 @@ pub(crate) enum Patience {
     Generations(Option<u64>),
 }
 
-/// A way in which a winner is checked before it is recommended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Check {
-    /// Each case of a family of systems in which it has done harm so far.
-    SingleCases,
-    /// The examination of `hms review`.
-    Review,
-    /// The faults of `hms stress`.
-    Stress,
-}
-
-impl Check {
-    /// Its name in a sentence.
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Check::SingleCases => "a closer look at its worst cases",
-            Check::Review => "the review under single faults",
-            Check::Stress => "the stress test",
-        }
+listed! {
+    /// A way in which a winner is checked before it is recommended.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub(crate) enum Check {
+        /// Each case of a family of systems in which it has done harm so far.
+        SingleCases = "a closer look at its worst cases",
+        /// The examination of `hms review`.
+        Review = "the review under single faults",
+        /// The faults of `hms stress`.
+        Stress = "the stress test",
     }
 }
 

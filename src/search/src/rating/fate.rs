@@ -1,6 +1,7 @@
 //! What can become of a candidate.
 
 use hms_machine::format::counted;
+use hms_machine::listed;
 use serde::{Deserialize, Serialize};
 
 use crate::goals::limits::Constraint;
@@ -47,54 +48,30 @@ impl Failures {
     }
 }
 
-/// What has become of a candidate so far.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Fate {
-    /// It is the best member of the population.
-    Leads,
-    /// It is another member.
-    Kept,
-    /// It was one, until better candidates came.
-    Replaced,
-    /// It does harm under a fault that the gate has found.
-    Harmful,
-    /// It exceeds a limit.
-    OverLimit,
-    /// It has lost its race before it had run all seeds.
-    Stopped,
-    /// It has run all seeds, and gained too little.
-    TooLittle,
-    /// One of its trials has ended with an error.
-    Failed,
+listed! {
+    /// What has become of a candidate so far.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum Fate {
+        /// It is the best member of the population.
+        Leads = "leads",
+        /// It is another member.
+        Kept = "kept",
+        /// It was one, until better candidates came.
+        Replaced = "replaced",
+        /// It does harm under a fault that the gate has found.
+        Harmful = "harmful",
+        /// It exceeds a limit.
+        OverLimit = "over_limit",
+        /// It has lost its race before it had run all seeds.
+        Stopped = "stopped",
+        /// It has run all seeds, and gained too little.
+        TooLittle = "too_little",
+        /// One of its trials has ended with an error.
+        Failed = "failed",
+    }
 }
 
 impl Fate {
-    /// All of them.
-    pub const ALL: [Fate; 8] = [
-        Fate::Leads,
-        Fate::Kept,
-        Fate::Replaced,
-        Fate::Harmful,
-        Fate::OverLimit,
-        Fate::Stopped,
-        Fate::TooLittle,
-        Fate::Failed,
-    ];
-
-    /// Its name in `history.parquet`.
-    pub fn name(self) -> &'static str {
-        match self {
-            Fate::Leads => "leads",
-            Fate::Kept => "kept",
-            Fate::Replaced => "replaced",
-            Fate::Harmful => "harmful",
-            Fate::OverLimit => "over_limit",
-            Fate::Stopped => "stopped",
-            Fate::TooLittle => "too_little",
-            Fate::Failed => "failed",
-        }
-    }
-
     /// What it means, with the candidate as the subject.
     pub fn phrase(self) -> &'static str {
         match self {

@@ -2,7 +2,7 @@
 
 use std::mem;
 
-use hms_machine::{Draw, Duration, Instant, Ratio};
+use hms_machine::{Draw, Duration, Instant, Ratio, listed};
 
 use super::trial::{Judgement, Trial};
 use super::window::{Tally, Window};
@@ -50,21 +50,23 @@ enum State {
     Disabled,
 }
 
-/// The name of a state.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum BreakerPhase {
-    /// Calls go out and are watched; along the ramp, a share of them.
-    Closed,
-    /// Calls are turned away until a time.
-    Open,
-    /// A few probes go out.
-    HalfOpen,
-    /// Calls are refused until [`Breaker::release`].
-    ForcedOpen,
-    /// Calls go out and are watched, and nothing opens.
-    ForcedClosed,
-    /// Calls go out, and their outcomes are not counted.
-    Disabled,
+listed! {
+    /// The name of a state.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum BreakerPhase {
+        /// Calls go out and are watched; along the ramp, a share of them.
+        Closed = "closed",
+        /// Calls are turned away until a time.
+        Open = "open",
+        /// A few probes go out.
+        HalfOpen = "half_open",
+        /// Calls are refused until [`Breaker::release`].
+        ForcedOpen = "forced_open",
+        /// Calls go out and are watched, and nothing opens.
+        ForcedClosed = "forced_closed",
+        /// Calls go out, and their outcomes are not counted.
+        Disabled = "disabled",
+    }
 }
 
 /// A state that an operator, or a rule above the breaker, holds it in.
@@ -178,20 +180,6 @@ impl Ticket {
     /// Whether the call is a probe of a half-open breaker.
     pub fn is_probe(self) -> bool {
         matches!(self.0, Pass::Probe { .. })
-    }
-}
-
-impl BreakerPhase {
-    /// The name in reports and scenario lines.
-    pub const fn name(self) -> &'static str {
-        match self {
-            BreakerPhase::Closed => "closed",
-            BreakerPhase::Open => "open",
-            BreakerPhase::HalfOpen => "half_open",
-            BreakerPhase::ForcedOpen => "forced_open",
-            BreakerPhase::ForcedClosed => "forced_closed",
-            BreakerPhase::Disabled => "disabled",
-        }
     }
 }
 

@@ -9,6 +9,7 @@
 //! faults end, does not count how long changes wait, and has no push that harms only ingresses.
 
 use hms_inputs::Inputs;
+use hms_machine::listed;
 
 use super::figures::Figure;
 use super::sample::Sample;
@@ -21,26 +22,24 @@ const FIRST_SEEDS: usize = 2;
 /// No scenario is finished with fewer seeds.
 const SEEDS_MIN: usize = 8;
 
-/// A scenario of the suite.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Part {
-    /// Detection, recovery, coordination and overhead, under faults of every kind.
-    Healing,
-    /// Breakers, which open only when a whole service fails.
-    Breakers,
-    /// Faults of the stack itself.
-    StackFaults,
-    /// Good and bad pushes.
-    Rollouts,
-    /// Conditions that need different settings.
-    Optimizer,
+listed! {
+    /// A scenario of the suite. The scorecard has them in this order.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Part {
+        /// Detection, recovery, coordination and overhead, under faults of every kind.
+        Healing,
+        /// Breakers, which open only when a whole service fails.
+        Breakers,
+        /// Faults of the stack itself.
+        StackFaults,
+        /// Good and bad pushes.
+        Rollouts,
+        /// Conditions that need different settings.
+        Optimizer,
+    }
 }
 
 impl Part {
-    /// All of them, in the order of the scorecard.
-    pub const ALL: [Part; 5] =
-        [Part::Healing, Part::Breakers, Part::StackFaults, Part::Rollouts, Part::Optimizer];
-
     /// The built-in scenario, and the built-in form of the full stack that it runs by default.
     pub fn built_in(self) -> (&'static str, &'static str) {
         match self {

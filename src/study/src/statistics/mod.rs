@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use hms_evolve::proof::student::upper_quantile;
+use hms_machine::listed;
 use serde::Serialize;
 
 pub use friedman::Friedman;
@@ -56,23 +57,15 @@ fn is_zero(count: &usize) -> bool {
     *count == 0
 }
 
-/// How the values of several runs become one.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Pooling {
-    /// Each run counts alike.
-    #[default]
-    Mean,
-    /// A total is divided by a total, such as all time by all mistakes.
-    Totals,
-}
-
-impl Pooling {
-    /// Its name in tables.
-    pub fn name(self) -> &'static str {
-        match self {
-            Pooling::Mean => "mean",
-            Pooling::Totals => "totals",
-        }
+listed! {
+    /// How the values of several runs become one.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+    pub enum Pooling {
+        /// Each run counts alike.
+        #[default]
+        Mean = "mean",
+        /// A total is divided by a total, such as all time by all mistakes.
+        Totals = "totals",
     }
 }
 

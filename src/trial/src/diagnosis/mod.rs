@@ -14,7 +14,7 @@ use std::cmp::Reverse;
 use std::ops::Range;
 
 use hms_machine::sort::SharedSort;
-use hms_machine::{Instant, Reason, ServiceId};
+use hms_machine::{Instant, Reason, ServiceId, listed};
 use hms_scenario::model::Scenario;
 use hms_sim::services::placement::Placement;
 use hms_sim::world::BUCKET;
@@ -28,46 +28,30 @@ const EXPLAINED_MIN: f64 = 0.25;
 /// Fewer failed requests coincide with anything.
 const REQUESTS_MIN: u64 = 10;
 
-/// How an outage came about. Earlier ones tend to cause later ones, and so take precedence.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Mechanism {
-    /// Readiness checks failed because they ask a dependency.
-    DeepReadiness,
-    /// The misses of a cache overloaded the service behind it.
-    ColdCache,
-    /// Replicas were killed for lack of memory.
-    MemoryKills,
-    /// An autoscaler removed replicas that were needed.
-    ShrinkingAutoscaler,
-    /// A release replaced replicas.
-    RollingUpdate,
-    /// Long connections kept the load on some replicas while others were idle.
-    LongConnections,
-    /// Health checks took out replicas that were only busy.
-    BusyChecks,
-    /// Retries overloaded a service that could have served the first attempts.
-    RetryOverload,
-    /// Replicas went down with their node.
-    LostNode,
-    /// Workers waited for a slow dependency until none was free.
-    SlowDependency,
-}
-
-impl Mechanism {
-    /// Its name in JSON.
-    pub fn name(self) -> &'static str {
-        match self {
-            Mechanism::DeepReadiness => "deep_readiness",
-            Mechanism::ColdCache => "cold_cache",
-            Mechanism::MemoryKills => "memory_kills",
-            Mechanism::ShrinkingAutoscaler => "shrinking_autoscaler",
-            Mechanism::RollingUpdate => "rolling_update",
-            Mechanism::LongConnections => "long_connections",
-            Mechanism::BusyChecks => "busy_checks",
-            Mechanism::RetryOverload => "retry_overload",
-            Mechanism::LostNode => "lost_node",
-            Mechanism::SlowDependency => "slow_dependency",
-        }
+listed! {
+    /// How an outage came about. Earlier ones tend to cause later ones, and so take precedence.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum Mechanism {
+        /// Readiness checks failed because they ask a dependency.
+        DeepReadiness = "deep_readiness",
+        /// The misses of a cache overloaded the service behind it.
+        ColdCache = "cold_cache",
+        /// Replicas were killed for lack of memory.
+        MemoryKills = "memory_kills",
+        /// An autoscaler removed replicas that were needed.
+        ShrinkingAutoscaler = "shrinking_autoscaler",
+        /// A release replaced replicas.
+        RollingUpdate = "rolling_update",
+        /// Long connections kept the load on some replicas while others were idle.
+        LongConnections = "long_connections",
+        /// Health checks took out replicas that were only busy.
+        BusyChecks = "busy_checks",
+        /// Retries overloaded a service that could have served the first attempts.
+        RetryOverload = "retry_overload",
+        /// Replicas went down with their node.
+        LostNode = "lost_node",
+        /// Workers waited for a slow dependency until none was free.
+        SlowDependency = "slow_dependency",
     }
 }
 

@@ -18,41 +18,29 @@
 //! Detection is not measured for faults of the stack, for silent disk damage, or for poison
 //! requests that kill only processes further down the call graph.
 
-use hms_machine::{AgentId, BreakerState, Cause, Duration, NodeId, Record, ServiceId};
+use hms_machine::{AgentId, BreakerState, Cause, Duration, NodeId, Record, ServiceId, listed};
 use hms_scenario::model::Aftermath;
 
 /// How long failures of its service are attributed to a herd: the longest timeout that clients
 /// usually have.
 pub(super) const HERD_EFFECTS: Duration = Duration::from_secs(10);
 
-/// The kind of record by which a fault was detected.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum DetectionKind {
-    /// A node suspected a host.
-    Suspicion,
-    /// A node found that an agent had failed.
-    Failure,
-    /// A node found that an agent did not work as it should.
-    Degradation,
-    /// A node found that a node did not work as it should.
-    NodeDegradation,
-    /// A node sent no more calls to an agent.
-    Ejection,
-    /// A breaker opened.
-    Breaker,
-}
-
-impl DetectionKind {
-    /// Its name in tables.
-    pub const fn name(self) -> &'static str {
-        match self {
-            DetectionKind::Suspicion => "suspected",
-            DetectionKind::Failure => "failed",
-            DetectionKind::Degradation => "degraded",
-            DetectionKind::NodeDegradation => "node degraded",
-            DetectionKind::Ejection => "ejected",
-            DetectionKind::Breaker => "breaker",
-        }
+listed! {
+    /// The kind of record by which a fault was detected.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum DetectionKind {
+        /// A node suspected a host.
+        Suspicion = "suspected",
+        /// A node found that an agent had failed.
+        Failure = "failed",
+        /// A node found that an agent did not work as it should.
+        Degradation = "degraded",
+        /// A node found that a node did not work as it should.
+        NodeDegradation = "node degraded",
+        /// A node sent no more calls to an agent.
+        Ejection = "ejected",
+        /// A breaker opened.
+        Breaker = "breaker",
     }
 }
 

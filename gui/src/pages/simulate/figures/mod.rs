@@ -8,6 +8,7 @@ mod scorecard;
 
 use egui::{ComboBox, Sense, Ui, vec2};
 use egui_extras::Column;
+use hms_machine::listed;
 use hms_results::Table;
 use hms_results::export::{self, Sheet};
 use hms_results::plots::{Chart, ChartCurve, Format, Kind};
@@ -26,31 +27,20 @@ use crate::widgets::card::{TILE_HEIGHT, absence, tile};
 use crate::widgets::chart::{columns_of, series_ui};
 use crate::widgets::table::{heading, save_table, table};
 
-/// Which times are shown.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Times {
-    #[default]
-    Restore,
-    Outage,
-    Notice,
-    Recovery,
-    Service,
+listed! {
+    /// Which times are shown.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+    enum Times {
+        #[default]
+        Restore = "time to restore service: fault to normal service",
+        Outage = "client outage: fault to normal success rate",
+        Notice = "time to detect: first effect to detection",
+        Recovery = "time to recover: recovery possible to complete",
+        Service = "time to mitigate: detection to normal success rate",
+    }
 }
 
 impl Times {
-    const ALL: [Times; 5] =
-        [Times::Restore, Times::Outage, Times::Notice, Times::Recovery, Times::Service];
-
-    fn name(self) -> &'static str {
-        match self {
-            Times::Restore => "time to restore service: fault to normal service",
-            Times::Outage => "client outage: fault to normal success rate",
-            Times::Notice => "time to detect: first effect to detection",
-            Times::Recovery => "time to recover: recovery possible to complete",
-            Times::Service => "time to mitigate: detection to normal success rate",
-        }
-    }
-
     /// The objective with a target for these times.
     fn promised(self) -> Option<Promised> {
         match self {

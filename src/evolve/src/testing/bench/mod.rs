@@ -16,32 +16,34 @@ mod runs;
 
 pub use peers::Peer;
 
-use hms_machine::Seed;
+use hms_machine::{Seed, listed};
 use serde::{Deserialize, Serialize};
 
 use crate::testing::problems::continuous::{Continuous, Function};
 use crate::testing::problems::zdt::Zdt;
 
-/// What a row measures.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Measure {
-    /// Larger is better.
-    Hypervolume,
-    /// Mean distance from the 91 targets; smaller is better.
-    DistanceToTargets,
-    /// Error of the best; smaller is better.
-    Error,
-    /// Evaluations to the optimum; smaller is better.
-    Evaluations,
-    /// Share by which the best falls short; smaller is better.
-    Gap,
-    /// Distance between the quartiles of the hypervolume; smaller is better.
-    Spread,
-    /// Time of the engine and the problem per evaluation in microseconds; smaller is better.
-    MicrosPerEvaluation,
-    /// Evaluations of a second of CPU time, the other way to say it; larger is better, and infinite
-    /// with a constant clock.
-    EvaluationsPerSecond,
+listed! {
+    /// What a row measures.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    pub enum Measure {
+        /// Larger is better.
+        Hypervolume = "hypervolume",
+        /// Mean distance from the 91 targets; smaller is better.
+        DistanceToTargets = "IGD91",
+        /// Error of the best; smaller is better.
+        Error = "error",
+        /// Evaluations to the optimum; smaller is better.
+        Evaluations = "evaluations",
+        /// Share by which the best falls short; smaller is better.
+        Gap = "gap",
+        /// Distance between the quartiles of the hypervolume; smaller is better.
+        Spread = "interquartile range",
+        /// Time of the engine and the problem per evaluation in microseconds; smaller is better.
+        MicrosPerEvaluation = "µs",
+        /// Evaluations of a second of CPU time, the other way to say it; larger is better, and
+        /// infinite with a constant clock.
+        EvaluationsPerSecond = "evaluations/s",
+    }
 }
 
 /// A row of the table.
@@ -66,20 +68,6 @@ pub struct Row {
 }
 
 impl Measure {
-    /// Its name in tables.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Measure::Hypervolume => "hypervolume",
-            Measure::DistanceToTargets => "IGD91",
-            Measure::Error => "error",
-            Measure::Evaluations => "evaluations",
-            Measure::Gap => "gap",
-            Measure::Spread => "interquartile range",
-            Measure::MicrosPerEvaluation => "µs",
-            Measure::EvaluationsPerSecond => "evaluations/s",
-        }
-    }
-
     /// A value as it is read best.
     pub fn show(self, value: f64) -> String {
         match self {

@@ -8,37 +8,41 @@
 
 use std::f64::consts::{E, PI};
 
+use hms_machine::listed;
+
 use crate::genome::Bounds;
 use crate::run::{Evaluation, Problem};
 
-/// A function.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Function {
-    /// Sum of squares, in ±5.12.
-    Sphere,
-    /// A bent valley (Rosenbrock 1960), in [−5, 10], not shifted.
-    Rosenbrock,
-    /// Ten to the n local optima in a bowl (Rastrigin 1974), in ±5.12.
-    Rastrigin,
-    /// A funnel in a rough plain (Ackley 1987), in ±32.768.
-    Ackley,
-    /// Condition 10^6, separable, in ±5.
-    Ellipsoid,
-    /// Condition 10^6 with axes that are not the coordinates', in ±5.
-    RotatedEllipsoid,
-    /// One short axis, in ±5.
-    Discus,
-    /// One long axis, in ±5.
-    BentCigar,
-    /// Sensitivity grows with the coordinate and towards the optimum, in ±5.
-    DifferentPowers,
-    /// Rastrigin's function with axes that are not the coordinates', in ±5.
-    RotatedRastrigin,
-    /// A bowl with waves that interact (Griewank 1981), in ±600.
-    Griewank,
-    /// Deceptive: the second best optimum is far from the best (Schwefel 1981), in ±500, not
-    /// shifted.
-    Schwefel,
+listed! {
+    /// A function.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Function {
+        /// Sum of squares, in ±5.12.
+        Sphere = "sphere",
+        /// A bent valley (Rosenbrock 1960), in [−5, 10], not shifted.
+        Rosenbrock = "Rosenbrock",
+        /// Ten to the n local optima in a bowl (Rastrigin 1974), in ±5.12.
+        Rastrigin = "Rastrigin",
+        /// A funnel in a rough plain (Ackley 1987), in ±32.768.
+        Ackley = "Ackley",
+        /// Condition 10^6, separable, in ±5.
+        Ellipsoid = "ellipsoid",
+        /// Condition 10^6 with axes that are not the coordinates', in ±5.
+        RotatedEllipsoid = "rotated ellipsoid",
+        /// One short axis, in ±5.
+        Discus = "discus",
+        /// One long axis, in ±5.
+        BentCigar = "bent cigar",
+        /// Sensitivity grows with the coordinate and towards the optimum, in ±5.
+        DifferentPowers = "different powers",
+        /// Rastrigin's function with axes that are not the coordinates', in ±5.
+        RotatedRastrigin = "rotated Rastrigin",
+        /// A bowl with waves that interact (Griewank 1981), in ±600.
+        Griewank = "Griewank",
+        /// Deceptive: the second best optimum is far from the best (Schwefel 1981), in ±500, not
+        /// shifted.
+        Schwefel = "Schwefel",
+    }
 }
 
 /// A function in so many dimensions.
@@ -51,40 +55,6 @@ pub struct Continuous {
 }
 
 impl Function {
-    /// All functions.
-    pub const ALL: [Function; 12] = [
-        Function::Sphere,
-        Function::Rosenbrock,
-        Function::Rastrigin,
-        Function::Ackley,
-        Function::Ellipsoid,
-        Function::RotatedEllipsoid,
-        Function::Discus,
-        Function::BentCigar,
-        Function::DifferentPowers,
-        Function::RotatedRastrigin,
-        Function::Griewank,
-        Function::Schwefel,
-    ];
-
-    /// Name in the literature.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Function::Sphere => "sphere",
-            Function::Rosenbrock => "Rosenbrock",
-            Function::Rastrigin => "Rastrigin",
-            Function::Ackley => "Ackley",
-            Function::Ellipsoid => "ellipsoid",
-            Function::RotatedEllipsoid => "rotated ellipsoid",
-            Function::Discus => "discus",
-            Function::BentCigar => "bent cigar",
-            Function::DifferentPowers => "different powers",
-            Function::RotatedRastrigin => "rotated Rastrigin",
-            Function::Griewank => "Griewank",
-            Function::Schwefel => "Schwefel",
-        }
-    }
-
     /// Range of every variable.
     pub const fn range(self) -> (f64, f64) {
         match self {

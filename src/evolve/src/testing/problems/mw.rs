@@ -8,36 +8,36 @@
 
 use std::f64::consts::PI;
 
+use hms_machine::listed;
+
 use crate::genome::Bounds;
 use crate::run::{Evaluation, Problem};
 
-/// A problem of the suite with the paper's 15 variables.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mw {
-    /// Linear front in pieces.
-    One,
-    /// Linear front in pieces behind local fronts.
-    Two,
-    /// Linear front, partly moved by constraints.
-    Three,
-    /// Arc, of which points remain.
-    Five,
-    /// Arc, partly moved by constraints.
-    Seven,
-    /// Front moved into a narrow band.
-    Nine,
-    /// Wide arc with islands.
-    Eleven,
+listed! {
+    /// A problem of the suite with the paper's 15 variables.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Mw {
+        /// Linear front in pieces.
+        One,
+        /// Linear front in pieces behind local fronts.
+        Two,
+        /// Linear front, partly moved by constraints.
+        Three,
+        /// Arc, of which points remain.
+        Five,
+        /// Arc, partly moved by constraints.
+        Seven,
+        /// Front moved into a narrow band.
+        Nine,
+        /// Wide arc with islands.
+        Eleven,
+    }
 }
 
 /// Variables in the paper.
 const VARIABLES: usize = 15;
 
 impl Mw {
-    /// All of them.
-    pub const ALL: [Mw; 7] =
-        [Mw::One, Mw::Two, Mw::Three, Mw::Five, Mw::Seven, Mw::Nine, Mw::Eleven];
-
     /// Ranges of the variables.
     pub fn bounds(self) -> Bounds {
         Bounds::cube(VARIABLES, 0.0, 1.0).expect("the ranges of the paper are ranges")

@@ -6,39 +6,29 @@
 
 use std::f64::consts::PI;
 
+use hms_machine::listed;
+
 use crate::genome::Bounds;
 use crate::run::{Evaluation, Problem};
 
-/// A problem of the family.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Zdt {
-    /// Convex front; 30 variables.
-    One,
-    /// Concave front; 30 variables.
-    Two,
-    /// Front of five pieces; 30 variables.
-    Three,
-    /// Many local fronts; 10 variables.
-    Four,
-    /// Density falls towards the front and along it; 10 variables.
-    Six,
+listed! {
+    /// A problem of the family.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Zdt {
+        /// Convex front; 30 variables.
+        One = "ZDT1",
+        /// Concave front; 30 variables.
+        Two = "ZDT2",
+        /// Front of five pieces; 30 variables.
+        Three = "ZDT3",
+        /// Many local fronts; 10 variables.
+        Four = "ZDT4",
+        /// Density falls towards the front and along it; 10 variables.
+        Six = "ZDT6",
+    }
 }
 
 impl Zdt {
-    /// The family in order.
-    pub const ALL: [Zdt; 5] = [Zdt::One, Zdt::Two, Zdt::Three, Zdt::Four, Zdt::Six];
-
-    /// Name in the literature.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Zdt::One => "ZDT1",
-            Zdt::Two => "ZDT2",
-            Zdt::Three => "ZDT3",
-            Zdt::Four => "ZDT4",
-            Zdt::Six => "ZDT6",
-        }
-    }
-
     /// Number of variables in the paper.
     pub const fn variables(self) -> usize {
         match self {

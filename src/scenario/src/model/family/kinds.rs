@@ -1,104 +1,75 @@
 //! The kinds of episode, and their words.
 
+use hms_machine::listed;
+
 use super::grid::Part;
 
-/// What happens in an episode.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum EpisodeKind {
-    /// A replica is down.
-    Down,
-    /// A replica hangs.
-    Hang,
-    /// A replica fails requests, and passes its probes.
-    Gray,
-    /// A replica is slow.
-    SlowReplica,
-    /// All replicas of a service are slow.
-    SlowService,
-    /// Some calls to a service fail.
-    Errors,
-    /// Some calls to a service are delayed for as long as users wait.
-    Stuck,
-    /// All loads rise.
-    Surge,
-    /// Two of the others overlap.
-    Pair,
-    /// A service is updated to a good version.
-    Release,
-    /// A replica stalls, for less time than users wait.
-    Stall,
-    /// All replicas of a service do, also those of a database.
-    ServiceStall,
-    /// A replica crashes, and is slow to start.
-    SlowStart,
-    /// A service responds late to health checks.
-    SlowCheck,
-    /// A replica fails all requests at once, and so looks idle to a balancer.
-    FailFast,
-    /// The hosts of one or two replicas are drained.
-    Drain,
-    /// All replicas of a service are down, or a dependency refuses all connections.
-    Outage,
-    /// All calls to a service or dependency fail at once.
-    BrokenService,
-    /// All replicas of a service or dependency hang.
-    ServiceHang,
-    /// One route fails at once at all replicas, as after a bad migration.
-    BrokenRoute,
-    /// 20 to 80 % of the calls to one route fail.
-    FlakyRoute,
-    /// One route is late by 2 to 10 % of the time that users wait.
-    SlowRoute,
-    /// One route does not respond while users wait.
-    StuckRoute,
-    /// A host or zone crashes, and boots again.
-    HostDown,
-    /// A host or zone loses 2 to 20 % of its packets.
-    LossyHost,
-    /// The cores of a host or zone run at 10 to 50 % of their speed.
-    SlowHost,
-    /// A host or zone pauses, and loses nothing.
-    HostPause,
-    /// A replica fails all requests at once, with a status that is not retried.
-    Rejects,
-    /// All loads rise to just above the capacity of the case.
-    Overload,
+listed! {
+    /// What happens in an episode.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum EpisodeKind {
+        /// A replica is down.
+        Down = "down",
+        /// A replica hangs.
+        Hang = "hang",
+        /// A replica fails requests, and passes its probes.
+        Gray = "gray",
+        /// A replica is slow.
+        SlowReplica = "slow_replica",
+        /// All replicas of a service are slow.
+        SlowService = "slow_service",
+        /// Some calls to a service fail.
+        Errors = "errors",
+        /// Some calls to a service are delayed for as long as users wait.
+        Stuck = "stuck",
+        /// All loads rise.
+        Surge = "surge",
+        /// Two of the others overlap.
+        Pair = "pair",
+        /// A service is updated to a good version.
+        Release = "release",
+        /// A replica stalls, for less time than users wait.
+        Stall = "stall",
+        /// All replicas of a service do, also those of a database.
+        ServiceStall = "service_stall",
+        /// A replica crashes, and is slow to start.
+        SlowStart = "slow_start",
+        /// A service responds late to health checks.
+        SlowCheck = "slow_check",
+        /// A replica fails all requests at once, and so looks idle to a balancer.
+        FailFast = "fail_fast",
+        /// The hosts of one or two replicas are drained.
+        Drain = "drain",
+        /// All replicas of a service are down, or a dependency refuses all connections.
+        Outage = "outage",
+        /// All calls to a service or dependency fail at once.
+        BrokenService = "broken_service",
+        /// All replicas of a service or dependency hang.
+        ServiceHang = "service_hang",
+        /// One route fails at once at all replicas, as after a bad migration.
+        BrokenRoute = "broken_route",
+        /// 20 to 80 % of the calls to one route fail.
+        FlakyRoute = "flaky_route",
+        /// One route is late by 2 to 10 % of the time that users wait.
+        SlowRoute = "slow_route",
+        /// One route does not respond while users wait.
+        StuckRoute = "stuck_route",
+        /// A host or zone crashes, and boots again.
+        HostDown = "host_down",
+        /// A host or zone loses 2 to 20 % of its packets.
+        LossyHost = "lossy_host",
+        /// The cores of a host or zone run at 10 to 50 % of their speed.
+        SlowHost = "slow_host",
+        /// A host or zone pauses, and loses nothing.
+        HostPause = "host_pause",
+        /// A replica fails all requests at once, with a status that is not retried.
+        Rejects = "rejects",
+        /// All loads rise to just above the capacity of the case.
+        Overload = "overload",
+    }
 }
 
 impl EpisodeKind {
-    /// All kinds, in their order.
-    pub const ALL: [EpisodeKind; 29] = [
-        Self::Down,
-        Self::Hang,
-        Self::Gray,
-        Self::SlowReplica,
-        Self::SlowService,
-        Self::Errors,
-        Self::Stuck,
-        Self::Surge,
-        Self::Pair,
-        Self::Release,
-        Self::Stall,
-        Self::ServiceStall,
-        Self::SlowStart,
-        Self::SlowCheck,
-        Self::FailFast,
-        Self::Drain,
-        Self::Outage,
-        Self::BrokenService,
-        Self::ServiceHang,
-        Self::BrokenRoute,
-        Self::FlakyRoute,
-        Self::SlowRoute,
-        Self::StuckRoute,
-        Self::HostDown,
-        Self::LossyHost,
-        Self::SlowHost,
-        Self::HostPause,
-        Self::Rejects,
-        Self::Overload,
-    ];
-
     /// The faults that pass by themselves, so that the right action is to wait.
     pub const PASSING: [EpisodeKind; 4] =
         [Self::Stall, Self::ServiceStall, Self::SlowStart, Self::SlowCheck];
@@ -123,41 +94,6 @@ impl EpisodeKind {
     /// Whether it raises all loads.
     pub fn is_of_loads(self) -> bool {
         matches!(self, Self::Surge | Self::Overload)
-    }
-
-    /// Its key in `[episodes]`.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Down => "down",
-            Self::Hang => "hang",
-            Self::Gray => "gray",
-            Self::SlowReplica => "slow_replica",
-            Self::SlowService => "slow_service",
-            Self::Errors => "errors",
-            Self::Stuck => "stuck",
-            Self::Surge => "surge",
-            Self::Pair => "pair",
-            Self::Release => "release",
-            Self::Stall => "stall",
-            Self::ServiceStall => "service_stall",
-            Self::SlowStart => "slow_start",
-            Self::SlowCheck => "slow_check",
-            Self::FailFast => "fail_fast",
-            Self::Drain => "drain",
-            Self::Outage => "outage",
-            Self::BrokenService => "broken_service",
-            Self::ServiceHang => "service_hang",
-            Self::BrokenRoute => "broken_route",
-            Self::FlakyRoute => "flaky_route",
-            Self::SlowRoute => "slow_route",
-            Self::StuckRoute => "stuck_route",
-            Self::HostDown => "host_down",
-            Self::LossyHost => "lossy_host",
-            Self::SlowHost => "slow_host",
-            Self::HostPause => "host_pause",
-            Self::Rejects => "rejects",
-            Self::Overload => "overload",
-        }
     }
 
     /// Its heading in a table: two words.

@@ -1,57 +1,42 @@
 //! Groups the kinds of faults by what they do to requests.
 
-use hms_machine::Reason;
+use hms_machine::{Reason, listed};
 
-/// Kinds of faults that act alike. Cached results store a class as its position in this list.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum FaultClass {
-    /// Hosts stop and boot again.
-    HostCrash,
-    /// A process ends once.
-    ProcessCrash,
-    /// Processes end again and again, also by poison requests.
-    CrashLoop,
-    /// A process stops responding.
-    Hang,
-    /// Hosts stand still.
-    Pause,
-    /// Hosts are cut off.
-    Partition,
-    /// Links lose, delay or damage messages.
-    Network,
-    /// Work or calls take longer.
-    Slowdown,
-    /// Clients send more requests.
-    Surge,
-    /// A service returns errors or is out of reach.
-    Errors,
-    /// Disks stall, fill up or fail.
-    Disk,
-    /// Memory or handles run out.
-    Leak,
-    /// Faults of clocks and of the stack itself.
-    #[default]
-    Other,
+listed! {
+    /// Kinds of faults that act alike. Cached results store a class as its position in this list.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum FaultClass {
+        /// Hosts stop and boot again.
+        HostCrash,
+        /// A process ends once.
+        ProcessCrash,
+        /// Processes end again and again, also by poison requests.
+        CrashLoop,
+        /// A process stops responding.
+        Hang,
+        /// Hosts stand still.
+        Pause,
+        /// Hosts are cut off.
+        Partition,
+        /// Links lose, delay or damage messages.
+        Network,
+        /// Work or calls take longer.
+        Slowdown,
+        /// Clients send more requests.
+        Surge,
+        /// A service returns errors or is out of reach.
+        Errors,
+        /// Disks stall, fill up or fail.
+        Disk,
+        /// Memory or handles run out.
+        Leak,
+        /// Faults of clocks and of the stack itself.
+        #[default]
+        Other,
+    }
 }
 
 impl FaultClass {
-    /// Every class, in order.
-    pub const ALL: [FaultClass; 13] = [
-        Self::HostCrash,
-        Self::ProcessCrash,
-        Self::CrashLoop,
-        Self::Hang,
-        Self::Pause,
-        Self::Partition,
-        Self::Network,
-        Self::Slowdown,
-        Self::Surge,
-        Self::Errors,
-        Self::Disk,
-        Self::Leak,
-        Self::Other,
-    ];
-
     /// Its name in plots and tables, such as "Host crashes".
     pub fn label(self) -> &'static str {
         match self {

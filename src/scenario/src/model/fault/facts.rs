@@ -2,6 +2,8 @@
 //!
 //! [`FaultKind::facts`]: super::FaultKind::facts
 
+use hms_machine::listed;
+
 use super::FaultClass;
 
 /// The facts of one kind of fault. Checks of files, schedules, incidents and the app derive from
@@ -128,33 +130,21 @@ pub enum Aftermath {
     Backlog,
 }
 
-/// What is wrong with a node or a process, from the least to the worst.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Condition {
-    /// Some of its work fails, or something that it needs is leaking or damaged.
-    Degraded,
-    /// More requests come than it can work off.
-    Overloaded,
-    /// It works, and takes longer than it should.
-    Slow,
-    /// It works, and others cannot reach it.
-    CutOff,
-    /// It takes requests and responds to none.
-    Stuck,
-    /// It was stopped or paused: its state says so.
-    Halted,
-}
-
-impl Condition {
-    /// The condition in a word or two.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Condition::Degraded => "degraded",
-            Condition::Overloaded => "overloaded",
-            Condition::Slow => "slow",
-            Condition::CutOff => "cut off",
-            Condition::Stuck => "stuck",
-            Condition::Halted => "halted",
-        }
+listed! {
+    /// What is wrong with a node or a process, from the least to the worst.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum Condition {
+        /// Some of its work fails, or something that it needs is leaking or damaged.
+        Degraded = "degraded",
+        /// More requests come than it can work off.
+        Overloaded = "overloaded",
+        /// It works, and takes longer than it should.
+        Slow = "slow",
+        /// It works, and others cannot reach it.
+        CutOff = "cut off",
+        /// It takes requests and responds to none.
+        Stuck = "stuck",
+        /// It was stopped or paused: its state says so.
+        Halted = "halted",
     }
 }

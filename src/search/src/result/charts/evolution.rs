@@ -104,7 +104,7 @@ impl Evolution {
                 operator: operators[row].clone(),
                 values: values.collect::<Option<_>>().unwrap_or_default(),
                 changes: changes[row].lines().map(str::to_owned).collect(),
-                fate: Fate::ALL.into_iter().find(|fate| fate.name() == fates[row])?,
+                fate: Fate::named(&fates[row])?,
                 reason: reasons[row].clone(),
                 kept_until: whole(kept_until[row]),
             });

@@ -4,7 +4,7 @@
 //! Readings hold no belief and no ground truth: the code that uses the checks converts events of
 //! its node into readings.
 
-use hms_machine::{AgentId, Bytes, Duration, Instant, NodeId, ServiceId};
+use hms_machine::{AgentId, Bytes, Duration, Instant, NodeId, ServiceId, listed};
 
 /// The subject of a reading, a status or an alert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -155,54 +155,37 @@ pub enum Reading {
     },
 }
 
-/// Kinds of reading: what a check can be fed with.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum ReadingKind {
-    /// See [`Reading::Probe`].
-    Probe,
-    /// See [`Reading::Ready`].
-    Ready,
-    /// See [`Reading::Work`].
-    Work,
-    /// See [`Reading::Latency`].
-    Latency,
-    /// See [`Reading::Outcomes`].
-    Outcomes,
-    /// See [`Reading::Queue`].
-    Queue,
-    /// See [`Reading::Memory`].
-    Memory,
-    /// See [`Reading::Handles`].
-    Handles,
-    /// See [`Reading::DiskOperation`].
-    DiskOperation,
-    /// See [`Reading::DiskSpace`].
-    DiskSpace,
-    /// See [`Reading::Processor`].
-    Processor,
-    /// See [`Reading::Clocks`].
-    Clocks,
-    /// See [`Reading::Comparison`].
-    Comparison,
-}
-
-impl ReadingKind {
-    /// Every kind.
-    pub const ALL: [ReadingKind; 13] = [
-        ReadingKind::Probe,
-        ReadingKind::Ready,
-        ReadingKind::Work,
-        ReadingKind::Latency,
-        ReadingKind::Outcomes,
-        ReadingKind::Queue,
-        ReadingKind::Memory,
-        ReadingKind::Handles,
-        ReadingKind::DiskOperation,
-        ReadingKind::DiskSpace,
-        ReadingKind::Processor,
-        ReadingKind::Clocks,
-        ReadingKind::Comparison,
-    ];
+listed! {
+    /// Kinds of reading: what a check can be fed with.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum ReadingKind {
+        /// See [`Reading::Probe`].
+        Probe,
+        /// See [`Reading::Ready`].
+        Ready,
+        /// See [`Reading::Work`].
+        Work,
+        /// See [`Reading::Latency`].
+        Latency,
+        /// See [`Reading::Outcomes`].
+        Outcomes,
+        /// See [`Reading::Queue`].
+        Queue,
+        /// See [`Reading::Memory`].
+        Memory,
+        /// See [`Reading::Handles`].
+        Handles,
+        /// See [`Reading::DiskOperation`].
+        DiskOperation,
+        /// See [`Reading::DiskSpace`].
+        DiskSpace,
+        /// See [`Reading::Processor`].
+        Processor,
+        /// See [`Reading::Clocks`].
+        Clocks,
+        /// See [`Reading::Comparison`].
+        Comparison,
+    }
 }
 
 impl Reading {
