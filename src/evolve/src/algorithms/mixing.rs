@@ -334,6 +334,8 @@ impl<R: Remedies> OptimalMixing<R> {
             }
         }
 
+        // What is cut off counts as offered: it comes from the weakest donors, and a mutation can
+        // still add it.
         donations.truncate(self.crossovers);
 
         // A gift that would only make its donor again waits for another recipient.

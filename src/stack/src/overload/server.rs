@@ -224,7 +224,8 @@ impl Server {
     }
 
     /// The process stalls. Its queue is then no sign of overload, for which callers would hold back
-    /// the very retries that outlast the stall.
+    /// the very retries that outlast the stall. The shedder still counts the waits in that queue,
+    /// since new requests have to wait behind it.
     pub(crate) fn note_stall(&mut self) {
         self.stalled_arrivals = self.arrivals;
         self.meter.sheds_until = Instant::ZERO;
