@@ -7,6 +7,7 @@
 //! | `results-76e678f1.tar.gz` | 76e678f1 | the same three, a half-run plan of the sweep, and the export of the search `reads` |
 //! | `results-3afab48b.tar.gz` | 3afab48b | the same three, a run with a script for every decision, and a search that was interrupted |
 //! | `results-8ab3d5af.tar.gz` | 8ab3d5af | the same three, the run with pushes and alerts; a bundle of the sweep, and a search that was interrupted |
+//! | `results-0.7.0.tar.gz` | 0.7.0 | the same three, a sampled sweep, and a comparison of methods with its searches |
 //! | `haproxy-8ab3d5af.tar.gz` | 8ab3d5af | an import with its lock, and a search whose files and patch have another queue timeout than it measured; its log of trials is cut short |
 //! | `searches-76e678f1.tar.gz` | 76e678f1 | two searches of a scenario under Istio, which recommend retries |
 //! | `imports-33ff8902.tar.gz` | 33ff8902 | the tutorial's import with its lock, a review and a search of it, and a search with two objectives |
@@ -48,13 +49,14 @@ fn extracted(name: &str) -> Bench {
 }
 
 /// For each release, a folder to work in with the stored folder of this name.
-fn releases(name: &str) -> [Bench; 5] {
+fn releases(name: &str) -> [Bench; 6] {
     [
         stored(name),
         extracted("results-02af012d"),
         extracted("results-76e678f1"),
         extracted("results-3afab48b"),
         extracted("results-8ab3d5af"),
+        extracted("results-0.7.0"),
     ]
 }
 
@@ -91,6 +93,7 @@ fn a_stored_run_is_exported_with_columns_that_came_later_empty() {
         "5f1f16fc3d10bca9",
         "5f1f16fc3d10bca9",
         "7fca41b9ac33a0ec",
+        "8f96cd99d7262778",
     ]) {
         for table in ["runs", "loads", "latencies", "incidents", "series", "events"] {
             let text = bench.hms(&["export", "run", "--table", table]).ok().to_owned();
@@ -306,7 +309,7 @@ fn a_replay_that_differs_says_how_to_install_the_program_of_the_run() {
 
 #[test]
 fn the_input_files_of_every_release_are_accepted() {
-    for commit in ["4d428a0", "02af012d", "76e678f1", "3afab48b", "8ab3d5af"] {
+    for commit in ["4d428a0", "02af012d", "76e678f1", "3afab48b", "8ab3d5af", "0.7.0"] {
         let bench = extracted(&format!("experiments-{commit}"));
         let files = toml_files(&bench.path("experiments"));
         assert!(files.len() > 60, "{commit}");
@@ -515,7 +518,11 @@ fn an_unfinished_campaign_of_every_release_continues() {
 
         json_of(&bench, "evolve tiny-search.toml --out search --resume");
         assert!(Summary::read(&bench.path("search")).unwrap().is_some());
-        assert!(fs::read(bench.path("search/history.parquet.old")).unwrap() == before);
+
+        // Only a program that searches differently has to set the history aside.
+        let kept = fs::read(bench.path("search/history.parquet.old"))
+            .or_else(|_| fs::read(bench.path("search/history.parquet")));
+        assert!(kept.unwrap() == before);
     }
 }
 
@@ -620,4 +627,30 @@ fn a_search_that_wrote_other_values_is_no_stack_until_it_is_confirmed_again() {
         assert!(text.replace('\\', "").contains("connections.queue_timeout = \"750ms\""), "{file}");
     }
     json_of(&bench, "run queue.toml --stack queue --out as-measured");
+}
+
+#[test]
+fn a_stored_sample_has_its_points_and_is_plotted() {
+    let bench = extracted("results-0.7.0");
+    let points = bench.hms(&["export", "sample", "--table", "configurations"]);
+    assert_eq!(points.ok().matches(",client_loss,").count(), 128);
+
+    bench.hms(&["plot", "sample"]).ok();
+    let picture = fs::read_to_string(bench.path("sample/plots/client_loss.svg")).unwrap();
+    assert!(picture.to_lowercase().contains("first-order"), "{picture}");
+}
+
+#[test]
+fn a_stored_comparison_of_methods_has_its_leaders_and_each_of_its_searches() {
+    let bench = extracted("results-0.7.0");
+    let table = |folder, name| bench.hms(&["export", folder, "--table", name]).ok().to_owned();
+    let leaders = table("methods", "leaders");
+    assert!(leaders.contains("population 4,1,60,80,true,error_rate,40,0.18034"), "{leaders}");
+    bench.hms(&["plot", "methods"]).ok();
+
+    let search = "methods/searches/population-4-1";
+    assert!(table(search, "generations").contains("success_exchange"));
+    bench.hms(&["plot", search]).ok();
+    assert!(bench.path(search).join("plots/diversity.svg").exists());
+    json_of(&bench, &format!("run stalls.toml --stack {search} --out won"));
 }
