@@ -7,7 +7,7 @@
 //! | `results-76e678f1.tar.gz` | 76e678f1 | the same three, a half-run plan of the sweep, and the export of the search `reads` |
 //! | `results-3afab48b.tar.gz` | 3afab48b | the same three, a run with a script for every decision, and a search that was interrupted |
 //! | `results-8ab3d5af.tar.gz` | 8ab3d5af | the same three, the run with pushes and alerts; a bundle of the sweep, and a search that was interrupted |
-//! | `results-0.7.0.tar.gz` | 0.7.0 | the same three, a sampled sweep, and a comparison of methods with its searches |
+//! | `results-0.7.0.tar.gz` | 7b0c27d5 | the same three, a sampled sweep, and a comparison of methods with its searches |
 //! | `haproxy-8ab3d5af.tar.gz` | 8ab3d5af | an import with its lock, and a search whose files and patch have another queue timeout than it measured; its log of trials is cut short |
 //! | `searches-76e678f1.tar.gz` | 76e678f1 | two searches of a scenario under Istio, which recommend retries |
 //! | `imports-33ff8902.tar.gz` | 33ff8902 | the tutorial's import with its lock, a review and a search of it, and a search with two objectives |
@@ -516,13 +516,15 @@ fn an_unfinished_campaign_of_every_release_continues() {
         fs::copy(bench.path("search/campaign.toml"), bench.path("tiny-search.toml")).unwrap();
         let before = fs::read(bench.path("search/history.parquet")).unwrap();
 
+        // The latest release may still have today's simulator.
+        if let Ok(identity) = fs::read_to_string(bench.path("search/search.toml")) {
+            let earlier = identity.replace("simulator = \"", "simulator = \"earlier ");
+            bench.write("search/search.toml", &earlier);
+        }
+
         json_of(&bench, "evolve tiny-search.toml --out search --resume");
         assert!(Summary::read(&bench.path("search")).unwrap().is_some());
-
-        // Only a program that searches differently has to set the history aside.
-        let kept = fs::read(bench.path("search/history.parquet.old"))
-            .or_else(|_| fs::read(bench.path("search/history.parquet")));
-        assert!(kept.unwrap() == before);
+        assert!(fs::read(bench.path("search/history.parquet.old")).unwrap() == before);
     }
 }
 

@@ -11,6 +11,7 @@ use crate::goals::combination::NamedScenario;
 /// If a campaign has no more scenarios than this, all are altered in every way; otherwise each way
 /// is applied to this many.
 pub(crate) const SCENARIOS: usize = 2;
+
 listed! {
     /// How a scenario is altered. Its name is a description that follows the scenario's name.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,6 +8,7 @@ use std::path::Path;
 
 use hms_inputs::files::{self, FileError};
 use hms_inputs::input_files::read_stack;
+use hms_study::sources;
 
 use super::files::{RESULT_FILE, best_so_far};
 use super::launch::Launch;
@@ -45,10 +46,16 @@ pub(crate) fn take_over(path: &Path, plan: &SearchPlan, opening: Opening) -> Res
 
 fn holds_earlier_form(path: &Path, plan: &SearchPlan) -> bool {
     let identity = fs::read_to_string(path.join(SCENARIO_SEARCH)).unwrap_or_default();
-    let method =
-        identity.parse::<toml::Table>().ok().and_then(|keys| keys.get("method")?.as_integer());
+    let keys = identity.parse::<toml::Table>().unwrap_or_default();
+    let method = keys.get("method").and_then(toml::Value::as_integer);
+    let simulator = keys.get("simulator").and_then(toml::Value::as_str);
     let has = |file: &str| path.join(file).exists();
-    let is_earlier = method.map_or(has(FORMER_STATE[0]), |method| method < i64::from(METHOD));
+
+    // A release may change the simulator and keep the method.
+    let has_other_simulator = simulator.is_some_and(|stored| stored != sources::OF_TRIAL);
+    let is_earlier = method.map_or(has(FORMER_STATE[0]), |method| {
+        method < i64::from(METHOD) || (method == i64::from(METHOD) && has_other_simulator)
+    });
     if !is_earlier || has(RESULT_FILE) {
         return false;
     }
