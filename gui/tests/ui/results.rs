@@ -193,9 +193,11 @@ fn searches_of_every_release_are_listed_and_open() {
     settle(&mut bench);
 
     let listed = bench.state().view.results.listed.clone();
-    assert_eq!(listed.len(), 5);
+    assert_eq!(listed.len(), 6);
     assert!(listed.values().all(|search| matches!(search.state, State::Ended(_))), "{listed:#?}");
-    for place in 0..5 {
+
+    // From the bottom up, since the form below the list covers its last rows once two are ticked.
+    for place in (0..listed.len()).rev() {
         bench.get_all_by_role(Role::CheckBox).nth(place).unwrap().click();
         settle(&mut bench);
         bench.get_all_by_label_contains("Open ").nth(place).unwrap().click();
