@@ -15,7 +15,7 @@ use hms_stack::Configuration;
 use hms_stack::overrides::Scope;
 use hms_trial::Outcome;
 
-use super::real_systems::{run, stack};
+use super::real_systems::{error_rate, run, stack};
 use worlds::{Bench, Worlds};
 
 const SEEDS: [u64; 4] = [1, 2, 3, 4];
@@ -244,4 +244,25 @@ fn a_case_does_not_punish_the_wrong_end_or_take_credit_for_a_constant_cost() {
         let cost = find_cost(&mut sweeps(&worlds, name), end, case);
         assert_eq!(cost.is_some(), is_punished, "{name}, {end:?}, {case:?}: {cost:?}");
     }
+}
+
+/// A plan's gate tries only the counter-cases, so without this one it would let the change pass.
+#[test]
+fn a_quick_heartbeat_does_harm_under_a_pause_that_users_would_wait_out() {
+    let scenario = "version = 1
+        run = { duration = '53s', warmup = '8s', running = true }
+        cluster.nodes = 3
+        service = [{ name = 'api', replicas = 1, queue = 500, work = '2ms', startup = '15s' }]
+        load = [{ service = 'api', arrivals = '20/s', timeout = '10s' }]
+        fault = [{ kind = 'pause', target.node = 0, at = '10s', for = '9s' }]";
+    let stacks = ["", "health.heartbeat = '50ms'"].map(|change| stack("cassandra", change));
+    for seed in SEEDS {
+        let [before, after] = stacks.clone().map(|stack| error_rate(&run(scenario, stack, seed)));
+        assert!(after > (before + 0.03).max(2.0 * before), "seed {seed}: {before} → {after}");
+    }
+
+    let name = "health.heartbeat";
+    let setting = hms_settings::all().iter().find(|setting| setting.name == name).unwrap();
+    let [from, to] = stacks.map(|stack| value_of(&stack, name).unwrap());
+    assert!(setting.counter_cases(Some(from), to).contains(&CounterCase::HostPause));
 }

@@ -74,7 +74,7 @@ fault = [{faults}]
     )
 }
 
-fn error_rate(outcome: &Outcome) -> f64 {
+pub(super) fn error_rate(outcome: &Outcome) -> f64 {
     outcome.objective("client_loss").expect("clients make requests")
 }
 
