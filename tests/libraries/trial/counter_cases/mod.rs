@@ -246,19 +246,24 @@ fn a_case_does_not_punish_the_wrong_end_or_take_credit_for_a_constant_cost() {
     }
 }
 
-/// A plan's gate tries only the counter-cases, so without this one it would let the change pass.
+/// A plan's gate tries only the counter-cases, so the heartbeat's row must name the pause.
 #[test]
 fn a_quick_heartbeat_does_harm_under_a_pause_that_users_would_wait_out() {
-    let scenario = "version = 1
+    let calm = "version = 1
         run = { duration = '53s', warmup = '8s', running = true }
         cluster.nodes = 3
         service = [{ name = 'api', replicas = 1, queue = 500, work = '2ms', startup = '15s' }]
-        load = [{ service = 'api', arrivals = '20/s', timeout = '10s' }]
-        fault = [{ kind = 'pause', target.node = 0, at = '10s', for = '9s' }]";
+        load = [{ service = 'api', arrivals = '20/s', timeout = '10s' }]";
+    let paused =
+        format!("{calm}\nfault = [{{ kind = 'pause', target.node = 0, at = '10s', for = '9s' }}]");
     let stacks = ["", "health.heartbeat = '50ms'"].map(|change| stack("cassandra", change));
     for seed in SEEDS {
-        let [before, after] = stacks.clone().map(|stack| error_rate(&run(scenario, stack, seed)));
+        let [before, after] = stacks.clone().map(|stack| error_rate(&run(&paused, stack, seed)));
         assert!(after > (before + 0.03).max(2.0 * before), "seed {seed}: {before} → {after}");
+        assert!(before < 0.005, "seed {seed}: users do not wait out the pause: {before}");
+
+        let without_pause = error_rate(&run(calm, stacks[1].clone(), seed));
+        assert!(without_pause < 0.005, "seed {seed}: {without_pause} fail without the pause");
     }
 
     let name = "health.heartbeat";
