@@ -4,8 +4,10 @@
 //!
 //! With the delay at the 95th percentile about 5 % of the calls are sent twice and the tail shrinks
 //! to that of the faster of two. Where *everything* is slow that share would grow to all of them,
-//! so a budget bounds hedges to a share of the recent calls. Off by default: only calls that are
-//! safe to repeat may be hedged.
+//! so a budget bounds hedges to a share of the recent calls. Even that share can tip a busy callee
+//! over. So with a retry budget, HMS's own stack goes on hedging while calls pile up only if its
+//! hedges are winning: they win against a lost message or a slow replica, but not against a queue.
+//! Off by default: only calls that are safe to repeat may be hedged.
 
 use hms_machine::{Duration, Instant};
 
@@ -51,12 +53,17 @@ pub struct Hedger {
     configuration: HedgeConfiguration,
     latency: RecentQuantile,
     window: Window<2>,
+    /// In which of the last 16 hedged calls a hedge won, the latest in the lowest bit.
+    wins: u16,
 }
 
 const CALLS: usize = 0;
 const HEDGES: usize = 1;
 /// Over how long the share is kept. Shorter than a fault, longer than the gaps of a busy caller.
 const WINDOW: Duration = secs(10);
+/// Hedges are winning with this many wins in the last 16 hedged calls. Three and five do as well in
+/// `a_surge_onto_learned_hedges_causes_no_major_outage`; more would cost gain on a lossy network.
+const WINS_MIN: u32 = 4;
 
 impl Hedger {
     /// A hedger that has seen nothing.
@@ -64,6 +71,7 @@ impl Hedger {
         Hedger {
             latency: RecentQuantile::new(configuration.quantile),
             window: Window::new(WINDOW),
+            wins: 0,
             configuration,
         }
     }
@@ -88,6 +96,16 @@ impl Hedger {
         if self.configuration.enabled {
             self.latency.observe(latency);
         }
+    }
+
+    /// A call that was hedged is over. A hedge has won if it succeeded before an earlier attempt ended.
+    pub(crate) fn ended(&mut self, has_won: bool) {
+        self.wins = self.wins << 1 | u16::from(has_won);
+    }
+
+    /// Whether the latest hedges have often won.
+    pub(crate) fn is_winning(&self) -> bool {
+        self.wins.count_ones() >= WINS_MIN
     }
 
     /// How long to wait for a response before the next hedged request; `None`: do not hedge.
@@ -135,6 +153,17 @@ mod tests {
         assert!((millis / 95.0 - 1.0).abs() < 0.05, "{millis}");
         let fixed = Hedger::new(HedgeConfiguration { delay: HedgeDelay::Fixed, ..on() });
         assert_eq!(fixed.delay(), Some(ms(100)));
+    }
+
+    #[test]
+    fn hedges_are_winning_until_their_wins_are_too_old() {
+        let mut hedger = Hedger::new(on());
+        assert!(!hedger.is_winning());
+        (0..4).for_each(|_| hedger.ended(true));
+        (0..12).for_each(|_| hedger.ended(false));
+        assert!(hedger.is_winning());
+        hedger.ended(false);
+        assert!(!hedger.is_winning());
     }
 
     #[test]

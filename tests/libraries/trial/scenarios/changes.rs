@@ -363,6 +363,44 @@ fn the_optimizer_lowers_losses_in_bounded_steps_and_its_advice_changes_nothing()
     );
 }
 
+/// A lossy network teaches the optimizer to hedge many calls, and then the load rises to four fifths
+/// of the capacity. Returns the seeds with a major outage.
+fn outages_of_a_surge_onto_hedges(seeds: std::ops::Range<u64>) -> Vec<u64> {
+    let scenario = "version = 1
+        run = { duration = '120s', warmup = '5s' }
+        cluster = { nodes = 3, host = { cores = 4 } }
+        load = [{ name = 'users', service = 'search', arrivals = '80/s', timeout = '200ms', retries = 0 }]
+        fault = [
+            { name = 'a bad switch', kind = 'loss', at = '5s', for = '55s', share = 0.2 },
+            { name = 'the busy hours', kind = 'surge', at = '60s', factor = 1.85 },
+        ]
+        [[service]]
+        name = 'search'
+        replicas = 3
+        workers = 32
+        work = { kind = 'lognormal', median = '60ms', sigma = 0.35 }
+        startup = '500ms'";
+    let has_outage = |seed: &u64| {
+        let outcome = run(scenario, parse_stack(OPTIMIZING).unwrap(), *seed);
+        let learned =
+            changes(&outcome).history.iter().find_map(|plan| plan.step(ChangeStep::Committed));
+        assert!(learned.is_some_and(|(at, _)| at.as_secs_f64() < 60.0), "{seed} learns nothing");
+        changes(&outcome).failures > 0
+    };
+    seeds.filter(has_outage).collect()
+}
+
+#[test]
+fn a_surge_onto_learned_hedges_causes_no_major_outage() {
+    assert_eq!(outages_of_a_surge_onto_hedges(1..2), [0; 0]);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_surge_onto_learned_hedges_causes_no_major_outage_on_many_seeds() {
+    assert_eq!(outages_of_a_surge_onto_hedges(101..133), [0; 0]);
+}
+
 /// A host boots with a bad release while it is cut off, and its replica has been moved meanwhile.
 #[test]
 fn a_process_that_was_leaving_during_a_rollback_does_not_keep_the_bad_release() {

@@ -26,6 +26,7 @@ use smallvec::SmallVec;
 use super::Cx;
 use super::cluster_view::ClusterView;
 use crate::balancing::{Constraints, OutlierCause, OutlierVerdict, RetryTarget};
+use crate::beliefs::capacity::Capacity;
 use crate::breaker::{BreakerKey, BreakerPhase, FallbackProgress, Registry, Transition};
 use crate::collections::IdMap;
 use crate::configuration::Configuration;
@@ -79,6 +80,7 @@ struct OpenCall {
     /// Otherwise it is never hedged.
     is_idempotent: bool,
     hedged: u32,
+    has_hedge_won: bool,
     hedge_at: Option<Instant>,
     fallback: FallbackProgress,
     /// The next attempt must leave the caller's zone.
@@ -157,6 +159,7 @@ impl Calls {
             in_flight: SmallVec::new(),
             is_idempotent: cx.call_site().is_none_or(|site| site.idempotent),
             hedged: 0,
+            has_hedge_won: false,
             hedge_at: None,
             fallback: FallbackProgress::Call,
             other_zone: false,
@@ -265,6 +268,7 @@ impl Calls {
         callee.ended(attempt, &end, &mut self.breakers, samples, view, cx);
         if end.outcome == CallOutcome::Ok {
             callee.hedger.observe(end.elapsed);
+            open.has_hedge_won = open.in_flight.iter().any(|other| other.sent < attempt.sent);
             self.close_call(end.call);
         } else {
             open.attempts.record(end.outcome);
@@ -298,6 +302,9 @@ impl Calls {
         }
         let callee = &mut self.callees[open.service];
         callee.refund(open.paid);
+        if open.hedged > 0 {
+            callee.hedger.ended(open.has_hedge_won);
+        }
         if open.queued.is_some() {
             callee.pool.connections.dequeue(id);
         }
@@ -330,7 +337,15 @@ impl Calls {
             let Some(open) = self.open.get_mut(&id) else { continue };
             open.hedge_at = None;
             let callee = &mut self.callees[open.service];
-            if open.in_flight.is_empty() || !callee.hedger.may_hedge(open.hedged, cx.now) {
+            // Where calls are slow because they queue, a hedge only makes the queues longer.
+            let adds_to_queues = view.configuration.systems.is_empty()
+                && view.configuration.retry_budget.enabled
+                && !callee.hedger.is_winning()
+                && callee.pool.capacity(view.routes(), cx.now) != Capacity::Spare;
+            if open.in_flight.is_empty()
+                || adds_to_queues
+                || !callee.hedger.may_hedge(open.hedged, cx.now)
+            {
                 continue;
             }
             let busy: SmallVec<_, 4> = open.in_flight.iter().map(|one| one.to.replica).collect();
