@@ -3,7 +3,7 @@
 //! A run has settled if its faults are over, and for a while all replicas were ready, no backlog was
 //! left, and no more requests failed than before the faults. The stack goes on to the end without
 //! requests. A collapse is not cut short: a restart may still end it. Nor is a run without faults,
-//! which may be slowly overloaded.
+//! which may be slowly overloaded, or one with a release, whose next wave may come after a calm.
 
 use hms_machine::{Duration, Instant};
 use hms_scenario::model::{Arrivals, CallMode, Scenario, Service, SloGoal, SloScope};
@@ -80,6 +80,10 @@ pub(crate) fn run(
     should_stop: &mut dyn FnMut(Instant, u64) -> bool,
 ) -> Result<(), RunError> {
     let faults = &simulation.model.schedule.faults;
+    if faults.iter().any(|fault| fault.kind.push().is_some()) {
+        return Ok(());
+    }
+
     let measured = Instant::ZERO + scenario.run.warmup;
     let over = faults
         .iter()

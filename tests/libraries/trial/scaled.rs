@@ -86,10 +86,11 @@ fn a_run_that_has_settled_gives_the_same_figures_for_half_the_events() {
 }
 
 #[test]
-fn a_backlog_a_growing_memory_and_a_run_without_faults_are_not_cut_short() {
+fn a_backlog_a_growing_memory_a_release_and_a_run_without_faults_are_not_cut_short() {
     let surge = with_fault(SCENARIO, "kind = 'surge'\nfactor = 4");
     let leak = with_fault(&[SCENARIO, "memory.growth = '1KiB'\n"].concat(), GRAY);
-    for scenario in [surge, leak, parse(SCENARIO)] {
+    let release = parse(&[SCENARIO, "[[fault]]\nkind = 'push'\nat = '5s'"].concat());
+    for scenario in [surge, leak, release, parse(SCENARIO)] {
         let [whole, settled] = whole_and_settled(&scenario);
         assert_eq!(whole.hash, settled.hash);
     }
