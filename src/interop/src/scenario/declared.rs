@@ -126,8 +126,11 @@ pub(super) fn with_lone_streams<'a>(model: &'a Model, settings: &SystemSettings)
         if names.find(lone.backend.as_ref().unwrap_or(&lone.service)).is_none() {
             continue;
         }
-        let (backend, streams) = (lone.backend.clone(), Some(lone.streams.clone()));
-        let mut idle = Service { backend, streams, ..service(&lone.service, None) };
+        let mut idle = Service {
+            backend: lone.backend.clone(),
+            streams: Some(lone.streams.clone()),
+            ..service(&lone.service, None)
+        };
         idle.operations[0].access = Access::SafeMethod("GET");
         whole.to_mut().services.push(idle);
     }

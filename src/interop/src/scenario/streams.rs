@@ -108,7 +108,9 @@ pub(super) fn bounds(
 fn is_called(model: &Model, service: usize) -> bool {
     let operations = model.services.iter().flat_map(|caller| &caller.operations);
     model.loads.iter().any(|load| load.service == service)
-        || operations.flat_map(|own| &own.calls).any(|call| call.target.service == service)
+        || operations
+            .flat_map(|operation| &operation.calls)
+            .any(|call| call.target.service == service)
 }
 
 /// An operation with the method and the path that its name shows, and otherwise like another.

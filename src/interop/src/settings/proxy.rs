@@ -17,11 +17,13 @@ pub(super) const RESENDS: [&str; 4] =
 
 /// The limit that gives equal servers the room of all these, with the source of the lowest. `None`
 /// if one has the limit 0, which means none.
-pub(super) fn mean_limit<T>(limits: impl ExactSizeIterator<Item = (u32, T)>) -> Option<(u32, T)> {
-    let (count, mut sum) = (limits.len() as u64, 0);
-    let limits = limits.inspect(|(limit, _)| sum += u64::from(*limit));
-    let (_, source) = limits.min_by_key(|(limit, _)| *limit).filter(|(limit, _)| *limit > 0)?;
-    Some(((sum / count) as u32, source))
+pub(super) fn mean_limit<T>(limits: impl Iterator<Item = (u32, T)>) -> Option<(u32, T)> {
+    let limits: Vec<_> = limits.collect();
+    let sum: u64 = limits.iter().map(|(limit, _)| u64::from(*limit)).sum();
+    let mean = sum.checked_div(limits.len() as u64)?;
+
+    let (lowest, source) = limits.into_iter().min_by_key(|(limit, _)| *limit)?;
+    (lowest > 0).then_some((mean as u32, source))
 }
 
 /// Why no limit is written. The model has only their mean, so a higher one may still lower some.

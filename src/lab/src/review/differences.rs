@@ -344,7 +344,8 @@ pub(super) fn is_of_unread_line(
         }
         _ => true,
     };
-    let is_of_proxy = [System::Haproxy, System::Nginx].iter().any(|it| old.has_object(it.name()));
+    let is_of_proxy =
+        [System::Haproxy, System::Nginx].iter().any(|proxy| old.has_object(proxy.name()));
     is_of_proxy && !old.reads_queues && !has_changed
 }
 

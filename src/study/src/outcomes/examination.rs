@@ -30,7 +30,7 @@ use super::size::Size;
 const FAILURES_TO_EXPECT: f64 = 3.0;
 const CASES_QUIET_MAX: usize = 24;
 /// A rare write that gains a retry may meet none of the first faults. So its service gets further
-/// cases of these kinds, in rounds, until a struck replica has had [`WRITES_TO_MEET`] of them.
+/// cases of these kinds, in rounds, until the affected replicas have had [`WRITES_TO_MEET`].
 const FAILING_AFTER_WORK: [EpisodeKind; 3] =
     [EpisodeKind::Gray, EpisodeKind::Down, EpisodeKind::ServiceStall];
 const CASES_RARE_WRITE: [usize; 3] = [10, 30, 90];
