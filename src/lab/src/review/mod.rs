@@ -179,8 +179,9 @@ fn review_proposal(
     let mut trials = 0;
     let (cells, findings) = if is_map {
         let grid = &mut Grid::new(table, model, Reach::whole(model))?;
-        let map =
+        let mut map =
             Map { today: grid.side(model)?, grid, watch: &watch, file: &options.scenario, run };
+        notes.extend(map.use_cones().map(|text| Remark { text: text.to_owned(), place: None }));
         progress(Event::planned(map.grid, map.expected_runs()));
         let lock = Lock::find(&options.scenario, model)?;
         notes.extend(note_on_placement(model).map(|text| Remark { text, place: None }));

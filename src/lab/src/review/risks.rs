@@ -9,7 +9,8 @@ use hms_inputs::Inputs;
 use hms_interop::repository::origins::Origins;
 use hms_interop::source::Place;
 use hms_machine::sort::SharedSort;
-use hms_study::outcomes::{Fault, Figure, Grid, Severity, Side, Size, Suspicion, ranked};
+use hms_study::outcomes::{Fault, Figure, Grid, Severity, Side, Size, Suspicion};
+use hms_study::outcomes::{ranked, screen_on_cones};
 use hms_study::remedies::{Remedy, has_fixed_replicas, usual};
 use hms_trial::settings::Scope;
 
@@ -34,6 +35,8 @@ const CASES_TRIED: usize = 3;
 /// The most findings of each figure.
 const FINDINGS: [(Figure, usize); 3] =
     [(Figure::Collapse, 1), (Figure::Errors, 3), (Figure::DuplicateWrites, 1)];
+const NOTE_ON_CONES: &str = "A fault was tried on only the services that it can reach, so its error \
+                             rate lacks the errors of the others. The findings ran on all services.";
 
 /// A round that gives more cases to the sites with the most errors so far.
 struct CloserLook {
@@ -53,12 +56,23 @@ pub(super) struct Map<'g, 'a> {
 }
 
 impl Map<'_, '_> {
+    /// Lets a large system screen its faults on their cones. Returns a note if it does.
+    pub(super) fn use_cones(&mut self) -> Option<&'static str> {
+        // A cone leaves out the users of other entries, so its error rate would look higher.
+        let has_one_entry = self.grid.entries().len() == 1;
+        let sites = self.sites();
+        (has_one_entry && screen_on_cones(self.grid, sites, &[self.today], &[], &[]))
+            .then_some(NOTE_ON_CONES)
+    }
+
     /// About how many trials of each size it takes.
     pub(super) fn expected_runs(&self) -> BTreeMap<Size, usize> {
         // A rough allowance for the closer looks and the further cases of the whole system.
         const FURTHER_TRIALS: usize = 80;
-        let screened = CASES_FIRST * self.grid.sites.len() + FURTHER_TRIALS;
-        let mut runs = BTreeMap::from([(self.grid.screening(), screened)]);
+        let mut runs = BTreeMap::from([(self.grid.screening(), FURTHER_TRIALS)]);
+        for site in &self.grid.sites {
+            *runs.entry(site.size).or_default() += CASES_FIRST;
+        }
 
         // Each finding tries about eight remedies.
         *runs.entry(Size::Whole).or_default() += FINDINGS.len() * CASES * (2 + CASES_TRIED);

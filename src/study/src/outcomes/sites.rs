@@ -301,48 +301,12 @@ impl<'g, 'a> Chooser<'g, 'a> {
         }
     }
 
-    /// In a system of many services or requests, lets each fault of a service be screened on its cone.
+    /// Lets the faults of services be screened on their cones, and says so.
     fn screen_on_cones(&mut self) {
-        let scenario = Arc::clone(self.grid.model.scenario());
-        let position = |name: &String| {
-            let position = scenario.services.iter().position(|service| service.name == *name);
-            ServiceId::from_index(position.expect("sites are at services of the model"))
-        };
-        let is_large = self.grid.is_large() || scenario.services.len() > SERVICES_SAMPLED;
-        let Some(busiest) = self.changed.first().filter(|_| is_large) else { return };
-
-        // Where calls are changed or repeated, a fault further down can raise the load.
-        let is_touched =
-            |service: &Service| self.touches.iter().any(|touch| touch.concerns(&service.name));
-        let mut can_amplify: Vec<bool> = scenario.services.iter().map(is_touched).collect();
-        for version in self.sides.map(|side| self.grid.version(side)) {
-            for ((service, _), attempts) in
-                most_attempts(version.stated_scenario(), version.stack())
-            {
-                can_amplify[service] |= attempts > 1;
-            }
-        }
-
-        let divisor = self.grid.screening.divisor();
-        let mut sizes = BTreeMap::new();
-        for (site, _) in &self.choice.first_cases {
-            let site = &mut self.grid.sites[*site];
-            // A drain strikes all services of a host, and the cone of an idle workload has no user.
-            let is_local = site.occasion != Occasion::Idle && site.fault != DRAIN;
-            let Some(name) = site.service.as_ref().filter(|_| is_local) else { continue };
-
-            let size = sizes.entry(name.clone()).or_insert_with(|| {
-                let changed = if self.changed.contains(name) { name } else { busiest };
-                let [fault, changed] =
-                    [name, changed].map(|name| Cone::root(&scenario, position(name), &can_amplify));
-                let (fault, changed) = (fault?, changed?);
-                let is_small = Cone::new(&scenario, [fault, changed]).share() <= CONE_SHARE_MAX;
-                is_small.then_some(Size::Cone { divisor, fault: fault.0, changed: changed.0 })
-            });
-            site.size = size.unwrap_or(site.size);
-        }
-
-        if sizes.values().any(Option::is_some) {
+        let sites = self.choice.first_cases.iter().map(|(site, _)| *site);
+        if !self.changed.is_empty()
+            && screen_on_cones(self.grid, sites, &self.sides, self.touches, &self.changed)
+        {
             let sample = self.choice.note_on_sample.take().into_iter();
             self.choice.note_on_sample =
                 Some(Vec::from_iter(sample.chain([NOTE_ON_CONES.to_owned()])).join(" "));
@@ -379,6 +343,54 @@ impl<'g, 'a> Chooser<'g, 'a> {
         let services = &self.grid.model.scenario().services;
         services.iter().any(|service| service.external && service.name == name)
     }
+}
+
+/// In a system of many services or requests, lets the faults of services at these sites be screened
+/// on their cones. The `changed` services come busiest first. Returns whether any site has a cone.
+pub fn screen_on_cones(
+    grid: &mut Grid<'_>,
+    sites: impl Iterator<Item = usize>,
+    sides: &[Side],
+    touches: &[Touch],
+    changed: &[String],
+) -> bool {
+    let scenario = Arc::clone(grid.model.scenario());
+    if !grid.is_large() && scenario.services.len() <= SERVICES_SAMPLED {
+        return false;
+    }
+    let position = |name: &String| {
+        let position = scenario.services.iter().position(|service| service.name == *name);
+        ServiceId::from_index(position.expect("sites are at services of the model"))
+    };
+
+    // Where calls are changed or repeated, a fault further down can raise the load.
+    let is_touched = |service: &Service| touches.iter().any(|touch| touch.concerns(&service.name));
+    let mut can_amplify: Vec<bool> = scenario.services.iter().map(is_touched).collect();
+    for version in sides.iter().map(|side| grid.version(*side)) {
+        for ((service, _), attempts) in most_attempts(version.stated_scenario(), version.stack()) {
+            can_amplify[service] |= attempts > 1;
+        }
+    }
+
+    let divisor = grid.screening.divisor();
+    let mut sizes = BTreeMap::new();
+    for site in sites {
+        let site = &mut grid.sites[site];
+        // A drain strikes all services of a host, and the cone of an idle workload has no user.
+        let is_local = site.occasion != Occasion::Idle && site.fault != DRAIN;
+        let Some(name) = site.service.as_ref().filter(|_| is_local) else { continue };
+
+        let size = sizes.entry(name.clone()).or_insert_with(|| {
+            let changed = changed.first().filter(|_| !changed.contains(name)).unwrap_or(name);
+            let [fault, changed] =
+                [name, changed].map(|name| Cone::root(&scenario, position(name), &can_amplify));
+            let (fault, changed) = (fault?, changed?);
+            let is_small = Cone::new(&scenario, [fault, changed]).share() <= CONE_SHARE_MAX;
+            is_small.then_some(Size::Cone { divisor, fault: fault.0, changed: changed.0 })
+        });
+        site.size = size.unwrap_or(site.size);
+    }
+    sizes.values().any(Option::is_some)
 }
 
 /// Whether the review of a change tries a kind of fault in a model with these episodes.
