@@ -81,18 +81,15 @@ const ALLOWED: &[(&str, &[&str])] = &[
         ],
     ),
     (
-        "hms-verify",
+        "hms-conformance",
         &[
             "hms-machine",
-            "hms-scenario",
             "hms-raft",
             "hms-rollout",
             "hms-metrics",
             "hms-stack",
-            "hms-evolve",
-            "hms-sim",
             "hms-trial",
-            "hms-study",
+            "hms-inputs",
         ],
     ),
     (
@@ -103,6 +100,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "hms-scenario",
             "hms-raft",
             "hms-stack",
+            "hms-evolve",
             "hms-sim",
             "hms-trial",
             "hms-live",
@@ -146,7 +144,6 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "hms-study",
             "hms-search",
             "hms-inspect",
-            "hms-verify",
             "hms-lab",
             "hms-gui",
         ],
@@ -352,11 +349,11 @@ fn what_the_command_is_built_from_is_not_built_again_for_the_wheel() {
 fn the_wheel_allows_only_the_minor_release_of_ray_that_is_tested() {
     let pinned = include_str!("../src/python/tests/requirements-ray.txt")
         .lines()
-        .find_map(|line| line.strip_prefix("ray=="));
+        .find_map(|line| line.strip_prefix("ray[client]=="));
     let version: Vec<u32> =
         pinned.unwrap().split('.').map(|number| number.parse().unwrap()).collect();
     let (major, minor) = (version[0], version[1]);
-    let range = format!("\"ray>={major}.{minor},<{major}.{}\"", minor + 1);
+    let range = format!("\"ray[client]>={major}.{minor},<{major}.{}\"", minor + 1);
     assert!(
         include_str!("../src/python/pyproject.toml").contains(&range),
         "hms/cluster.py uses private names of Ray: {range}"

@@ -1,45 +1,69 @@
 //! The program `hms-gui`: its command line and its window.
 
+use std::path::PathBuf;
 use std::process::ExitCode;
+
+use clap::Parser;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 
 use crate::app::{App, Options};
 use crate::view::page::Tab;
 
-const HELP: &str = "\
-The desktop app of HMS: model a system, simulate it, optimize its settings and export them.
-
-Usage: hms-gui [OPTIONS] [PATH]...
-
-Arguments:
-  [PATH]...  Scenarios, stacks and results folders to open; traces and settings to import
-
-Options:
-      --run              Run the scenario at once
-      --measure SEEDS    Measure the scorecard at once
-      --tab TAB          Show a tab of Simulate: services, hosts, timeline, one-fault, learning,
-                         figures, scorecard, metrics, risks, policy
-      --watch SECONDS    With --run and --screenshot: take the picture while the run is about there
-      --incident NUMBER  Look at an incident, from 0
-      --light            Light theme
-      --results DIR      Folder for imported models and the results of searches; default: results
-      --exports DIR      Files that are saved go into this folder, without a dialog
-      --screenshot FILE  When all work is done, write a PNG of the window and end
-  -h, --help             Print help
-  -V, --version          Print version";
+/// The desktop app of HMS: model a system, simulate it, optimize its settings and export them.
+#[derive(Debug, Parser)]
+#[command(name = "hms-gui", version)]
+struct Arguments {
+    /// Scenarios, stacks and results folders to open; traces and settings to import
+    #[arg(value_name = "PATH")]
+    open: Vec<PathBuf>,
+    /// Run the scenario at once
+    #[arg(long)]
+    run: bool,
+    /// Measure the scorecard at once
+    #[arg(long, value_name = "SEEDS")]
+    measure: Option<u64>,
+    /// Show a tab of Simulate
+    #[arg(long, ignore_case = true, value_parser = tabs())]
+    tab: Option<Tab>,
+    /// With --run and --screenshot: take the picture while the run is about there
+    #[arg(long, value_name = "SECONDS")]
+    watch: Option<f64>,
+    /// Look at an incident, from 0
+    #[arg(long, value_name = "NUMBER")]
+    incident: Option<usize>,
+    /// Light theme
+    #[arg(long)]
+    light: bool,
+    /// Folder for imported models and the results of searches; default: results
+    #[arg(long, value_name = "DIR")]
+    results: Option<PathBuf>,
+    /// Files that are saved go into this folder, without a dialog
+    #[arg(long, value_name = "DIR")]
+    exports: Option<PathBuf>,
+    /// When all work is done, write a PNG of the window and end
+    #[arg(long, value_name = "FILE")]
+    screenshot: Option<PathBuf>,
+}
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let options = match read_arguments(std::env::args().skip(1)) {
-        Ok(Some(options)) => Options {
-            built_in: eframe::storage_dir("hms-gui").map(|folder| folder.join("built-in")),
-            ..options
-        },
-        Ok(None) => return ExitCode::SUCCESS,
-        Err(problem) => {
-            eprintln!("hms-gui: {problem}\n\n{HELP}");
-            return ExitCode::from(2);
-        }
+    let Arguments { open, run, measure, tab, watch, incident, light, results, exports, screenshot } =
+        Arguments::parse();
+    let built_in = eframe::storage_dir("hms-gui").map(|folder| folder.join("built-in"));
+    let options = Options {
+        open,
+        run,
+        measure,
+        tab,
+        screenshot,
+        watch,
+        incident,
+        light,
+        results,
+        exports,
+        built_in,
     };
+
     let viewport = egui::ViewportBuilder::default()
         .with_title("HMS workbench")
         .with_app_id("hms-gui")
@@ -70,95 +94,41 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// The options of the command line; none if it only asked for information.
-fn read_arguments(mut arguments: impl Iterator<Item = String>) -> Result<Option<Options>, String> {
-    let mut options = Options::default();
-    while let Some(argument) = arguments.next() {
-        let mut value = |of: &str| arguments.next().ok_or_else(|| format!("{of} needs a value"));
-        match argument.as_str() {
-            "-h" | "--help" => {
-                println!("{HELP}");
-                return Ok(None);
-            }
-            "-V" | "--version" => {
-                println!("hms-gui {}", env!("CARGO_PKG_VERSION"));
-                return Ok(None);
-            }
-            "--run" => options.run = true,
-            "--light" => options.light = true,
-            "--tab" | "--panel" => options.tab = tab(&value(&argument)?)?,
-            "--measure" => {
-                let seeds = value("--measure")?;
-                options.measure =
-                    Some(seeds.parse().map_err(|_| format!("`{seeds}` is not a number of seeds"))?);
-            }
-            "--results" => options.results = Some(value("--results")?.into()),
-            "--exports" => options.exports = Some(value("--exports")?.into()),
-            "--screenshot" => options.screenshot = Some(value("--screenshot")?.into()),
-            "--watch" => {
-                let seconds = value("--watch")?;
-                options.watch = Some(
-                    seconds
-                        .parse()
-                        .map_err(|_| format!("`{seconds}` is not a number of seconds"))?,
-                );
-            }
-            "--incident" => {
-                let number = value("--incident")?;
-                options.incident = Some(
-                    number
-                        .parse()
-                        .map_err(|_| format!("`{number}` is not a number of an incident"))?,
-                );
-            }
-            unknown if unknown.starts_with('-') => return Err(format!("unknown option {unknown}")),
-            path => options.open.push(path.into()),
-        }
-    }
-    Ok(Some(options))
-}
-
-/// The tab of this name, or the one that has replaced a panel of release 0.6.
-fn tab(name: &str) -> Result<Option<Tab>, String> {
-    let tab = match name.to_lowercase().as_str() {
-        // A scenario opens on the page Model anyway.
-        "launch" => return Ok(None),
-        "compare" => Some(Tab::Services),
-        "live" | "travel" => Some(Tab::Hosts),
-        "history" => Some(Tab::Timeline),
-        "recovery" => Some(Tab::Figures),
-        name => Tab::all().find(|tab| tab.title().replace(' ', "-").eq_ignore_ascii_case(name)),
-    };
-    tab.map(Some).ok_or_else(|| format!("there is no tab `{name}`"))
+/// A tab by its title, with hyphens for spaces.
+fn tabs() -> impl TypedValueParser<Value = Tab> {
+    let name = |tab: &Tab| tab.title().replace(' ', "-").to_lowercase();
+    PossibleValuesParser::new(Tab::all().map(|tab| name(&tab))).map(move |given| {
+        Tab::all().find(|tab| name(tab) == given.to_lowercase()).expect("it is a possible value")
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn read(arguments: &[&str]) -> Result<Option<Options>, String> {
-        read_arguments(arguments.iter().map(|argument| (*argument).to_owned()))
+    fn read(arguments: &[&str]) -> Result<Arguments, String> {
+        Arguments::try_parse_from([&["hms-gui"], arguments].concat())
+            .map_err(|error| error.to_string())
     }
 
     #[test]
     fn paths_and_options_are_read() {
         let options =
-            read(&["a.toml", "--run", "--panel", "recovery", "results/x", "--screenshot", "s.png"])
-                .unwrap()
+            read(&["a.toml", "--run", "--tab", "Figures", "results/x", "--screenshot", "s.png"])
                 .unwrap();
-        assert_eq!(options.open, [std::path::PathBuf::from("a.toml"), "results/x".into()]);
+        assert_eq!(options.open, [PathBuf::from("a.toml"), "results/x".into()]);
         assert!(options.run && options.tab == Some(Tab::Figures) && options.screenshot.is_some());
     }
 
     #[test]
     fn a_tab_is_named_by_its_title() {
-        assert_eq!(read(&["--tab", "one-fault"]).unwrap().unwrap().tab, Some(Tab::OneFault));
+        assert_eq!(read(&["--tab", "one-fault"]).unwrap().tab, Some(Tab::OneFault));
     }
 
     #[test]
     fn what_is_unknown_is_named() {
         assert!(read(&["--fast"]).unwrap_err().contains("--fast"));
-        assert!(read(&["--panel", "kitchen"]).unwrap_err().contains("kitchen"));
-        assert!(read(&["--screenshot"]).unwrap_err().contains("needs a value"));
+        assert!(read(&["--tab", "kitchen"]).unwrap_err().contains("kitchen"));
+        assert!(read(&["--screenshot"]).unwrap_err().contains("a value is required"));
     }
 }

@@ -6,9 +6,9 @@ use std::ffi::OsString;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::commands::{
-    advise, bench, bundle, check, compare, completions, conformance, dataset, doctor, evolve,
-    export, gui, import, init, live, merge, metrics, plan, plot, presets, query, replay, review,
-    run, schema, scorecard, status, stress, submit, swarm, sweep,
+    advise, bench, bundle, check, compare, completions, dataset, doctor, evolve, export, gui,
+    import, init, live, merge, metrics, plan, plot, presets, query, replay, review, run, schema,
+    scorecard, status, stress, submit, swarm, sweep,
 };
 use crate::help;
 use crate::version::VERSION;
@@ -65,8 +65,6 @@ pub(crate) enum Command {
     Bench(bench::Arguments),
     Gui(gui::Arguments),
     Doctor(doctor::Arguments),
-    #[command(hide = true)]
-    Conformance(conformance::Arguments),
     #[command(hide = true)]
     Swarm(swarm::Arguments),
     Completions(completions::Arguments),

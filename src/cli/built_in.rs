@@ -9,10 +9,9 @@ use std::sync::{Mutex, PoisonError};
 
 use hms_inputs::built_in::{self, FILES};
 use hms_inputs::input_files::FileKind;
-use hms_inputs::moved::present_path;
 use hms_inputs::shell::quoted;
 use hms_inputs::text_files::read_text;
-use hms_lab::comparison;
+use hms_lab::compare::paired;
 use hms_machine::listed;
 use hms_scenario::Problem;
 use tempfile::TempDir;
@@ -152,7 +151,7 @@ pub fn find(kind: Kind, named: &Path) -> Result<PathBuf, Failure> {
     let is_path =
         name.contains(is_separator) || named.extension().is_some_and(|ending| ending == "toml");
     if is_path || named.is_file() {
-        return Ok(present_path(named));
+        return Ok(named.to_owned());
     }
     unpacked_by_name(kind, &name)
 }
@@ -185,7 +184,7 @@ pub fn stack(named: &Path) -> Result<PathBuf, Failure> {
     if !named.is_dir() {
         return find(Kind::Stack, named);
     }
-    Ok(comparison::stack_file(named)?)
+    Ok(paired::stack_file(named)?)
 }
 
 /// The scenario file that the argument of a search names; `None` if it names a campaign. If a

@@ -6,11 +6,11 @@ use std::fmt::Write as _;
 use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, Table};
 use hms_evolve::proof::bootstrap::Interval;
+use hms_evolve::proof::{Estimate, Pooling};
 use hms_machine::format::{counted, decimals_for, four_digits, trim_zeros};
 use hms_study::campaign::{Campaign, Configuration, ConfigurationSummary, End, Overview, Summary};
 use hms_study::presets::objective;
 use hms_study::slos;
-use hms_study::statistics::{Estimate, Pooling};
 use hms_study::verdict::TargetStatus;
 use hms_trial::{DEFINITIONS, Definition, Figure, ObjectiveKind, Unit};
 

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use hms_inputs::InputError;
+use hms_inputs::files::FileError;
 use hms_results::ResultsError;
 use hms_results::export::ExportError;
 use hms_study::campaign::SweepError;
@@ -76,6 +77,13 @@ impl From<InputError> for Failure {
             }
         }
         Failure::Invalid(message)
+    }
+}
+
+/// A file cannot be written.
+impl From<FileError> for Failure {
+    fn from(error: FileError) -> Self {
+        Failure::Failed(error.to_string())
     }
 }
 

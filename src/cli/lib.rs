@@ -82,7 +82,6 @@ pub fn main(words: Vec<OsString>, host: Option<Host>) -> u8 {
         Command::Replay(arguments) => commands::replay::run(&arguments),
         Command::Export(arguments) => commands::export::run(&arguments),
         Command::Metrics(arguments) => commands::metrics::run(&arguments),
-        Command::Conformance(arguments) => commands::conformance::run(&arguments),
         Command::Swarm(arguments) => commands::swarm::run(&arguments),
         Command::Dataset(arguments) => commands::dataset::run(&arguments),
         Command::Plot(arguments) => commands::plot::run(&arguments),

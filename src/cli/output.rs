@@ -37,17 +37,14 @@ pub(crate) fn message(text: &str) {
 
 /// A text after a label, on lines of at most 100 characters unless a word is longer.
 pub(crate) fn wrapped(label: &str, words: &str) -> String {
-    const WIDTH: usize = 100;
-    let mut text = String::new();
-    let mut line = label.to_owned();
-    for word in words.split(' ') {
-        if line.chars().count() + 1 + word.chars().count() > WIDTH {
-            text += &(std::mem::replace(&mut line, " ".repeat(label.len())) + "\n");
-        }
-        line += if line.is_empty() { "" } else { " " };
-        line += word;
-    }
-    text + &line + "\n"
+    let first = if label.is_empty() { String::new() } else { format!("{label} ") };
+    let others = " ".repeat(first.len());
+    let options = textwrap::Options::new(100)
+        .initial_indent(&first)
+        .subsequent_indent(&others)
+        .break_words(false)
+        .word_splitter(textwrap::WordSplitter::NoHyphenation);
+    textwrap::fill(words, options) + "\n"
 }
 
 /// The notes below a result, after an empty line.
@@ -184,6 +181,11 @@ impl<W: Write> Write for Terminal<W> {
         self.out.write_all(visible(&String::from_utf8_lossy(&rest)).as_bytes())?;
         self.out.flush()
     }
+}
+
+/// Names a file that was renamed, since it may have the user's work.
+pub(crate) fn set_aside(path: &std::path::Path) {
+    message(&format!("note: a file that may have your edits is now {}", path.display()));
 }
 
 #[cfg(test)]

@@ -51,18 +51,19 @@ fn a_lock_is_the_same_whatever_the_secrets_are() {
 
 #[test]
 fn values_whose_digests_begin_alike_are_told_apart() {
-    let text = |number| plain("web", 2, &format!("        args: ['{number}']\n"));
-    assert_has(&review(&imported(&text(576)), &text(21)).json()["not_judged"], "args");
+    let text = |number| plain("web", 2, &format!("        workingDir: '{number}'\n"));
+    assert_has(&review(&imported(&text(576)), &text(21)).json()["not_judged"], "workingDir");
 }
 
 #[test]
 fn every_unjudged_field_is_named_with_probes_first_and_no_path_mentions_anyone() {
-    let text = plain("web", 2, "        args: [x1, x2, x3, x4, x5]\n");
+    let text =
+        plain("web", 2, "        securityContext: {capabilities: {add: [ x1, x2, x3, x4, x5]}}\n");
     let bench = imported(&text);
     let changed = text.replace(" x", " y").replace("{port: 80}}", "{port: 81}}");
     let remark = &review(&bench, &changed).json()["not_judged"][0];
     assert_has(remark, "change of containers[main].readinessProbe");
-    assert_has(remark, "args[4]");
+    assert_has(remark, "add[4]");
     std::fs::rename(bench.path("k8s/app.yaml"), bench.path("k8s/a` @ops.yaml")).unwrap();
     let markdown = hms(&bench, "review imported.toml --with k8s --markdown");
     assert!(markdown.ok().contains("ops.yaml") && !markdown.stdout.contains("@ops"));
@@ -236,4 +237,73 @@ fn a_named_target_port_leads_only_to_the_pods_that_have_it() {
     let text = web.replace("http, port: 80", "http, port: 80, targetPort: main")
         + jobs.rsplit_once("---").unwrap().0;
     assert_eq!(model(&with_files(&[("a.yaml", &text)]), "import ."), "jobs 5, web 2");
+}
+
+#[test]
+fn a_lock_is_the_same_whatever_commands_variables_and_urls_have() {
+    let [first, second] = ["winter24", "summer24"].map(|word| {
+        let more = format!(
+            "        command: [serve, {word}]\n        \
+             livenessProbe: {{exec: {{command: [redis-cli, -a, {word}, ping]}}}}\n"
+        );
+        let map = format!(
+            "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {{name: web, namespace: shop}}\n\
+             data: {{GATE: {word}, chat: 'https://a:b@chat/hooks/{word}', git: 'https://{word}@git'}}\n"
+        );
+        let compose = format!("services:\n  cache:\n    command:\n    - serve\n    - {word}\n");
+        let pod = plain("web", 2, &more).replace("name: main", "name: leader-elector");
+        let manifests = pod.replace("env: [", &format!("env: [{{name: DOOR, value: {word}}}, ")) + &map;
+        let bench = with_files(&[("k8s/app.yaml", &manifests), ("k8s/local.yaml", &compose)]);
+        hms(&bench, "import k8s").ok();
+        read(&bench, "imported.import.lock")
+    });
+    assert_eq!(first, second);
+}
+
+#[test]
+fn a_setting_in_a_command_is_reviewed_although_the_lock_has_no_digest_of_it() {
+    let with = |workers: u32, seconds: u32| {
+        let more = format!(
+            "        command: [gunicorn, --workers, '{workers}', app]\n        \
+             lifecycle: {{preStop: {{exec: {{command: [sleep, '{seconds}']}}}}}}\n"
+        );
+        plain("web", 2, &more)
+    };
+    let bench = imported(&with(4, 5));
+    let unchanged = review(&bench, &with(4, 5)).json();
+    assert_eq!(unchanged["verdict"], "unchanged");
+    assert_has(&unchanged["notes"], "Commands, arguments and variables");
+
+    assert_has(&review(&bench, &with(8, 5)).json()["changes"], "workers");
+    assert_has(&review(&bench, &with(4, 8)).json()["changes"], "pre_stop_seconds");
+}
+
+#[test]
+fn a_limit_after_a_variable_is_reviewed_although_the_lock_has_no_digest_of_it() {
+    let with = |limit: u32| {
+        HAPROXY
+            .replace("127.0.0.1:9002", "\"${HOST:-127.0.0.1}\":9002")
+            .replace(":9002", &format!(":9002 maxconn {limit}"))
+            .replace(":9001", ":9001 maxconn 50")
+            .replace(":9003", ":9003 maxconn 50")
+    };
+    let bench = with_files(&[("haproxy.cfg", &with(50))]);
+    hms(&bench, "import haproxy.cfg").ok();
+    bench.write("haproxy.cfg", &with(2));
+    let ended =
+        hms(&bench, "review imported.toml --with haproxy.cfg --json --set episodes={errors=1}");
+    assert!(ended.stdout.contains("connections.per_replica"), "{}{}", ended.stdout, ended.stderr);
+}
+
+#[test]
+fn a_file_in_a_config_map_may_have_a_byte_order_mark() {
+    let map = |mark: &str| {
+        let data = Value::from(format!("{mark}{HAPROXY}"));
+        let map = format!(
+            "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {{name: door, namespace: shop}}\ndata: {{haproxy.cfg: {data}}}\n"
+        );
+        read(&imported(&(plain("store", 3, "") + &map)), "imported.stack.toml")
+    };
+    assert!(map("").contains("50s"), "{}", map(""));
+    assert_eq!(map("\u{feff}"), map(""));
 }

@@ -23,19 +23,6 @@ fn every_file_of_the_repository_is_right() {
 }
 
 #[test]
-fn paths_that_earlier_releases_documented_still_work() {
-    let bench = Bench::new();
-    let former = |path: &str| repository().join("experiments").join(path).display().to_string();
-    let (scenario, stack) =
-        (former("papers/choices-at-once.toml"), former("papers/stacks/two-choices.toml"));
-    bench.hms(&["check", &scenario, &former("whole/scaling.toml")]).ok();
-    bench.write("mine.toml", &format!("extends = '{stack}'\n"));
-    bench.hms(&["check", "mine.toml"]).ok();
-    bench.write("sweep.toml", &format!("version = 1\nscenario = '{scenario}'\n"));
-    bench.hms(&["check", "sweep.toml"]).ok();
-}
-
-#[test]
 fn all_broken_files_are_reported_and_the_whole_ones_too() {
     let bench = Bench::new();
     bench.write("a.toml", "version = 1\n[cluster]\nnodes = 0\n");
@@ -165,4 +152,25 @@ fn a_search_says_first_and_in_its_answer_that_errors_come_from_the_start_of_the_
         let planned = hms(&["--dry-run", "--set", fix]);
         assert!(!planned.ok().is_empty() && !planned.stderr.contains(warning), "{fix}");
     }
+}
+
+#[test]
+fn every_value_of_a_large_campaign_is_checked() {
+    let bench = Bench::new();
+    bench
+        .write("tiny.toml", "version = 1\ncluster = { nodes = 3 }\nservice = [{ name = 'api' }]\n");
+    let push = |attempts| {
+        format!("[{{ kind = 'push', at = '5s', set = {{ retry.attempts = {attempts} }} }}]")
+    };
+    let queues: Vec<u32> = (1..=1_000).collect();
+    let campaign = format!(
+        "version = 1\nscenario = 'tiny.toml'\nreplicates = 1\n[axes]\n\
+         'scenario.fault' = [{}, {}]\n'scenario.service.api.queue' = {queues:?}\n",
+        push(2),
+        push(0)
+    );
+    bench.write("large.toml", &campaign);
+    let ended = bench.hms(&["check", "large.toml"]);
+    let told = ended.ok().to_owned() + &ended.stderr;
+    assert!(told.contains("in configuration 1000 ") && told.contains("refuses the push"), "{told}");
 }

@@ -129,7 +129,7 @@ fn too_few_minutes_for_one_seed_are_reported_and_enough_change_nothing() {
     assert_eq!(presets("1000").json()["seeds"], serde_json::json!([1]));
     let worlds = [
         "presets",
-        "--worlds",
+        "--scenarios",
         "quickstart",
         "--only",
         "envoy",

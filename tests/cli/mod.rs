@@ -9,7 +9,6 @@ mod candidates;
 mod changes;
 mod cluster;
 mod compare;
-mod conformance;
 mod consensus;
 mod controllers;
 mod day;
@@ -62,6 +61,7 @@ mod swarm;
 mod telemetry;
 mod tuning;
 mod unseen_load;
+mod users_files;
 mod workloads;
 mod writes;
 

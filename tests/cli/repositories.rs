@@ -477,3 +477,54 @@ fn two_modules_of_one_spring_application_are_not_merged() {
     ]);
     hms(&bench, "import .").fails(2, &["hms import b --out"]);
 }
+
+#[test]
+fn utf_16_with_its_mark_is_read_in_every_packing_and_other_encodings_are_named() {
+    use std::io::Write;
+
+    let text = app("cart", "shop", 2, "localhost");
+    let wide = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
+    let marked = wide(&format!("\u{feff}{text}"));
+    let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    gzip.write_all(&marked).unwrap();
+    let zip = |content: &[u8]| {
+        let mut archive = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
+        archive.start_file("k8s/cart.yaml", zip::write::SimpleFileOptions::default()).unwrap();
+        archive.write_all(content).unwrap();
+        archive.finish().unwrap().into_inner()
+    };
+
+    let bench = Bench::new();
+    let import = |name: &str, bytes: &[u8]| {
+        std::fs::write(bench.path(name), bytes).unwrap();
+        hms(&bench, &format!("import {name} --force --json"))
+    };
+    for (name, bytes) in
+        [("a.gz", gzip.finish().unwrap()), ("a.zip", zip(&marked)), ("a.yaml", marked)]
+    {
+        assert_eq!(import(name, &bytes).json()["services"][0], "cart", "{name}");
+    }
+    let mut piped = bench.command(&["import", "-", "--force"]);
+    piped.stdin(std::fs::File::open(bench.path("a.yaml")).unwrap());
+    super::Ended::from(piped.output().unwrap()).ok();
+
+    import("b.zip", &zip(&wide(&text)))
+        .fails(2, &["b.zip/k8s/cart.yaml:1", "save the file as UTF-8"]);
+    import("b.yaml", &[b"#\n# K\xf6ln\n", text.as_bytes()].concat())
+        .fails(2, &["b.yaml:2", "UTF-8"]);
+}
+
+#[test]
+fn the_patch_of_a_file_with_a_byte_order_mark_applies_and_keeps_the_mark() {
+    let bench = searched_haproxy();
+    // The patch comes right after the first line.
+    let (rest, backend) = HAPROXY.split_once("# Three of them.\n").unwrap();
+    let marked = format!("\u{feff}{backend}{rest}");
+    bench.write("haproxy.cfg", &marked);
+    hms(&bench, "export evolved --to haproxy --patch haproxy.cfg --out my.diff").ok();
+    git(&bench.path(""), &["apply", "my.diff"]);
+
+    let patched = read(&bench, "haproxy.cfg");
+    assert!(patched != marked && patched.starts_with('\u{feff}'), "{patched}");
+    assert!(read(&bench, "my.diff").contains('\u{feff}'), "the first line is in the diff");
+}

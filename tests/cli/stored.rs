@@ -12,7 +12,8 @@
 //! | `searches-76e678f1.tar.gz` | 76e678f1 | two searches of a scenario under Istio, which recommend retries |
 //! | `imports-33ff8902.tar.gz` | 33ff8902 | the tutorial's import with its lock, a review and a search of it, and a search with two objectives |
 //! | `bundle` | 02af012d | a complete plan |
-//! | `experiments-COMMIT.tar.gz` | each | the scenarios, stacks and campaigns of `experiments` that need no download; of 4d428a0 also the reports |
+//! | `experiments-0.7.0.tar.gz` | 7b0c27d5 | the scenarios, stacks and campaigns of `experiments` that need no download |
+//! | `experiments-4d428a0.tar.gz` | 4d428a0 | the same, with the reports of its searches |
 
 use std::fs::{self, File};
 use std::io;
@@ -308,19 +309,12 @@ fn a_replay_that_differs_says_how_to_install_the_program_of_the_run() {
 }
 
 #[test]
-fn the_input_files_of_every_release_are_accepted() {
-    for commit in ["4d428a0", "02af012d", "76e678f1", "3afab48b", "8ab3d5af", "0.7.0"] {
-        let bench = extracted(&format!("experiments-{commit}"));
-        let files = toml_files(&bench.path("experiments"));
-        assert!(files.len() > 60, "{commit}");
-        bench
-            .hms(
-                &std::iter::once("check")
-                    .chain(files.iter().map(String::as_str))
-                    .collect::<Vec<_>>(),
-            )
-            .ok();
-    }
+fn the_input_files_of_the_last_release_are_accepted() {
+    let bench = extracted("experiments-0.7.0");
+    let files = toml_files(&bench.path("experiments"));
+    assert!(files.len() > 60);
+    let files = files.iter().map(String::as_str);
+    bench.hms(&std::iter::once("check").chain(files).collect::<Vec<_>>()).ok();
 }
 
 #[test]

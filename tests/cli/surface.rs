@@ -33,7 +33,7 @@ fn help_shows_the_main_path_first_then_groups_and_a_tour() {
 fn developer_rigs_are_hidden_and_still_work() {
     let bench = Bench::new();
     let text = bench.hms(&["--help"]).ok().to_owned();
-    for rig in ["bench", "conformance", "swarm"] {
+    for rig in ["bench", "swarm"] {
         assert!(!text.contains(rig), "`{rig}` in:\n{text}");
         assert!(bench.hms(&[rig, "--help"]).ok().contains(&format!("Usage: hms {rig}")));
     }
@@ -69,7 +69,6 @@ fn help_fits_a_terminal_of_a_hundred_columns() {
         "run",
         "presets",
         "advise",
-        "conformance",
         "swarm",
         "live",
         "calibrate",
@@ -146,7 +145,6 @@ fn commands_that_print_data_give_no_hints() {
         "schema campaign",
         "schema evolution",
         "schema results",
-        "conformance --grammar",
         "init --list",
         "dataset list",
         "export a --table runs",
@@ -156,20 +154,6 @@ fn commands_that_print_data_give_no_hints() {
         assert!(!ended.ok().is_empty() && !ended.stdout.contains("Next:"), "{line}");
         assert_eq!(ended.stderr, "", "{line}");
     }
-}
-
-#[test]
-fn the_shortest_example_of_the_grammar_works_as_printed() {
-    let bench = Bench::new();
-    let grammar = bench.hms(&["conformance", "--grammar"]).ok().to_owned();
-    let example =
-        grammar.lines().filter(|line| line.starts_with('{')).min_by_key(|line| line.len()).unwrap();
-    bench.write("example.jsonl", example);
-    assert_eq!(
-        bench.hms(&["conformance", "example.jsonl"]).ok().trim(),
-        "{\"line\":1,\"ok\":true}",
-        "{example}"
-    );
 }
 
 #[test]

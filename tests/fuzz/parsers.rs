@@ -24,13 +24,12 @@ use hms_inputs::text_files;
 use hms_inspect::metrics::Query;
 use hms_interop::settings::{self, Call, Request, Scope, Setting, System, SystemSettings, Value};
 use hms_interop::{model, traces};
-use hms_lab::comparison;
+use hms_lab::compare::paired;
 use hms_machine::{Duration, Seed};
 use hms_results::Table;
 use hms_scenario::Problem;
 use hms_search::summary::Summary;
 use hms_study::campaign;
-use hms_verify::conformance;
 
 /// Reads bytes; true if it took them.
 pub(crate) type Parser = fn(&[u8]) -> bool;
@@ -361,7 +360,7 @@ fn original(bytes: &[u8]) -> bool {
 fn conformance(bytes: &[u8]) -> bool {
     let text = text_of(bytes);
     let lines = text.lines().filter(|line| !line.trim().is_empty());
-    lines.map(|line| told(conformance::judge(line))).filter(|taken| *taken).count() > 0
+    lines.map(|line| told(hms_conformance::judge(line))).filter(|taken| *taken).count() > 0
 }
 
 /// A file as it stands on disk: encoding and packing.
@@ -439,7 +438,7 @@ fn open(folder: &Path) -> bool {
         told(run.chunk_hashes());
     }
     let sweep = told(campaign::read_stored(folder));
-    let side = told(comparison::open(&folder.display().to_string()));
+    let side = told(paired::open(&folder.display().to_string()));
     let verdict = Summary::read(folder);
     let search = matches!(verdict, Ok(Some(_)));
     told(verdict);

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use hms_inputs::files::{FileError, replace};
 use hms_inputs::input_files::{FileKind, StackSource};
 use hms_inputs::text_files::read_text;
 use hms_results::{MANIFEST, Table, export, plots};
@@ -15,9 +16,7 @@ use crate::view::draft::DraftText;
 use crate::view::experiment::CampaignFiles;
 use crate::view::page::Page;
 use crate::view::run::RunView;
-use crate::worker::{
-    Report, keep, look_near, open, replace, save_as, write_file, write_sheet, write_table,
-};
+use crate::worker::{Report, keep, look_near, open, save_as, write_file, write_sheet, write_table};
 
 /// Data that will be written once a place has been chosen.
 pub(super) enum Writing {
@@ -237,7 +236,7 @@ impl App {
                 };
                 self.view.show_info(format!("Saved {}.{rest}", path.display()));
             }
-            Err(error) => self.view.show_error(format!(
+            Err(FileError { source: error, .. }) => self.view.show_error(format!(
                 "Cannot write {}: {error}. The edits are still here.",
                 path.display()
             )),
@@ -413,7 +412,7 @@ impl App {
 /// Whether a text is meant as this draft, with or without mistakes. Files of other programs have
 /// tables such as `[run]` or `[health]` too, so one mark is not enough.
 fn is_model_file(text: &str, draft: Draft) -> bool {
-    let lines = Vec::from_iter(text.lines().map(|line| line.replace([' ', '\t', '\u{feff}'], "")));
+    let lines = Vec::from_iter(text.lines().map(|line| line.replace([' ', '\t'], "")));
     let has = |beginnings: &[&str]| {
         lines.iter().any(|line| beginnings.iter().any(|beginning| line.starts_with(beginning)))
     };
@@ -446,8 +445,8 @@ pub(super) fn save_picture(image: &egui::ColorImage, path: &Path, close: Option<
     let width = image.width() as u32;
     let height = image.height() as u32;
     let written = plots::encode_png(&pixels, width, height);
-    if let Err(error) = fs::write(path, written) {
-        eprintln!("hms-gui: cannot write {}: {error}", path.display());
+    if let Err(error) = replace(path, &written) {
+        eprintln!("hms-gui: {error}");
     }
     if let Some(context) = close {
         context.send_viewport_cmd(egui::ViewportCommand::Close);

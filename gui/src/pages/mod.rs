@@ -79,7 +79,7 @@ fn warn(ui: &mut Ui, area: Rect, warnings: &[&str]) -> Rect {
 fn warn_if_stale(ui: &mut Ui, area: Rect, view: &View) -> Rect {
     let warning = match view.optimization.as_ref().map(|search| &search.inputs) {
         Some(None) if !view.shows_campaign() => {
-            "An earlier version began this search. To repeat it, open its scenario \
+            "The folder of this search lacks its inputs. To repeat it, open its scenario \
              and start the optimization again."
         }
         _ if view.is_optimization_stale() => {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use hms_inputs::Inputs;
 use hms_inputs::built_in::FILES;
-use hms_lab::comparison::{self, Better, Compared, Side};
+use hms_lab::compare::paired::{self, Better, Compared, Side};
 use hms_machine::format::counted;
 use hms_results::plots::Interval;
 use hms_search::Objective;
@@ -136,7 +136,7 @@ impl PolicyRuns {
         let definitions = FIGURES.map(hms_trial::Figure::from);
         let sides = side(0).zip(side(1));
         let found =
-            sides.and_then(|(first, second)| comparison::compare(&first, &second, &definitions));
+            sides.and_then(|(first, second)| paired::compare(&first, &second, &definitions));
 
         self.figures = found.map_or_else(Vec::new, |found| found.objectives);
         self.figures.retain(|figure| figure.both().is_some());

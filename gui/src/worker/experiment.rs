@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use hms_inputs::{InputError, Inputs};
 use hms_lab::{default_folders, sweep};
+use hms_machine::statistics::average;
 use hms_study::campaign::{self, Campaign, Snapshot, SweepError};
 use hms_study::outcomes::Size;
 
@@ -96,8 +97,7 @@ impl Job<'_> {
     /// Whether `runs` runs like the `samples` can begin without asking the user. Reports the answer.
     fn may_begin(&self, runs: usize, samples: &[&Inputs]) -> bool {
         if self.if_long == IfLong::AskFirst {
-            let each = samples.iter().map(|inputs| Size::Whole.seconds_of_run(inputs)).sum::<f64>()
-                / samples.len() as f64;
+            let each = average(samples.iter().map(|inputs| Size::Whole.seconds_of_run(inputs)));
             let cores = std::thread::available_parallelism().map_or(1, usize::from);
             let seconds = each * runs.div_ceil(cores) as f64;
             if seconds >= LONG_SECONDS {

@@ -2,11 +2,11 @@
 //! takes as long as many runs.
 
 use std::fs;
-use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use hms_inputs::Inputs;
+use hms_inputs::files::{FileError, replace};
 use hms_inputs::text_files::read_text;
 use hms_inspect::session::Chronicle;
 use hms_lab::folders::FolderKind;
@@ -187,33 +187,11 @@ fn toml_files(folder: &Path) -> Vec<PathBuf> {
 pub fn write_file(desk: &Desk, path: &Path, bytes: &[u8]) {
     match replace(path, bytes) {
         Ok(()) => desk.show_info(format!("Wrote {}.", path.display())),
-        Err(error) => desk
-            .show_error(format!("Cannot write {}: {error}. Choose another place.", path.display())),
+        Err(FileError { source, .. }) => desk.show_error(format!(
+            "Cannot write {}: {source}. Choose another place.",
+            path.display()
+        )),
     }
-}
-
-/// Writes a file under a temporary name first, so that it is never incomplete, and an existing file
-/// is kept if the disk is full. A link stays a link.
-///
-/// # Errors
-/// What the operating system says.
-pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let place = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-    let mut partial = place.clone().into_os_string();
-    partial.push(".partial");
-    let mut file = fs::File::create(&partial)?;
-    let written = file.write_all(bytes).and_then(|()| file.sync_all()).and_then(|()| {
-        match fs::metadata(&place) {
-            // The new file must not be readable by more users than the old one.
-            Ok(known) => file.set_permissions(known.permissions()),
-            Err(_) => Ok(()),
-        }
-    });
-    let replaced = written.and_then(|()| fs::rename(&partial, &place));
-    if replaced.is_err() {
-        let _ = fs::remove_file(&partial);
-    }
-    replaced
 }
 
 /// Measures the figures that have targets.

@@ -27,7 +27,7 @@ pub use dialog::{pick, save_as};
 pub use exchange::{export, fix, import, review};
 pub use experiment::{IfLong, News, experiment};
 pub use folder::{
-    holds_results, keep, list_results, look_near, measure, open, replace, write_file, write_sheet,
+    holds_results, keep, list_results, look_near, measure, open, write_file, write_sheet,
     write_table,
 };
 use hms_inputs::InputError;

@@ -232,6 +232,9 @@ impl Watch<'_> {
                 read();
             }
             scenario::Event::TrialEnded => self.count_trial(),
+            scenario::Event::SetAside(path) => self
+                .desk
+                .show_info(format!("A file that may have your edits is now {}.", path.display())),
             scenario::Event::Expensive(_) | scenario::Event::Started => {}
         }
     }

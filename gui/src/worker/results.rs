@@ -106,8 +106,7 @@ pub fn run_batch(desk: &Desk, batch: Batch, parent: &Path) {
 }
 
 fn launch_in(folder: &Path) -> Result<Launch, Box<dyn Error>> {
-    let missing =
-        "An earlier version began this search. Open its scenario or campaign, and start it again.";
+    let missing = "The folder of this search lacks its inputs. Open its scenario or campaign, and start it again.";
     Ok(Launch::read(folder)?.ok_or(missing)?)
 }
 

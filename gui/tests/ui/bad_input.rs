@@ -62,31 +62,37 @@ fn a_draft_that_is_saved_stands_in_its_file() {
     bench.state_mut().want(Command::Save(Draft::Scenario));
     assert_eq!(std::fs::read_to_string(&file).unwrap(), SCENARIO);
     assert!(!bench.state().view.drafts.scenario.is_edited());
-    bench.state_mut().view.drafts.scenario.path = Some(path.join("no/such/folder.toml"));
+    bench.state_mut().view.drafts.scenario.path = Some(file.join("below-a-file.toml"));
     bench.state_mut().want(Command::Edit(Draft::Scenario, format!("{SCENARIO}\n# more")));
     bench.state_mut().want(Command::Save(Draft::Scenario));
     shows_error(&mut bench, "The edits are still here");
     assert!(bench.state().view.drafts.scenario.text.ends_with("# more"));
 }
 
+#[cfg(target_os = "linux")]
 #[test]
 fn a_draft_that_cannot_be_written_whole_leaves_its_file_as_it_was() {
     let mut bench = bench();
     let (_guard, path) = folder();
-    let file = path.join("mine.toml");
+    // As if the disk were full: the path is the longest that Linux takes, so no copy fits beside it.
+    let mut deep = path.clone();
+    while deep.as_os_str().len() < 3900 {
+        deep.push("d".repeat(100));
+    }
+    deep.push("d".repeat(4095 - deep.as_os_str().len() - "//a.toml".len()));
+    std::fs::create_dir_all(&deep).unwrap();
+    let file = deep.join("a.toml");
     std::fs::write(&file, "# as it was").unwrap();
-    // What stands in the way of the copy beside it: as if the disk were full.
-    let obstacle = path.join("mine.toml.partial");
-    std::fs::create_dir(&obstacle).unwrap();
     bench.state_mut().view.drafts.scenario.path = Some(file.clone());
     bench.state_mut().view.drafts.scenario.saved = "# as it was".to_owned();
     bench.state_mut().want(Command::Save(Draft::Scenario));
     shows_error(&mut bench, "The edits are still here");
     assert_eq!(std::fs::read_to_string(&file).unwrap(), "# as it was");
-    std::fs::remove_dir(&obstacle).unwrap();
+    assert_eq!(std::fs::read_dir(&deep).unwrap().count(), 1);
+    let file = path.join("mine.toml");
+    bench.state_mut().view.drafts.scenario.path = Some(file.clone());
     bench.state_mut().want(Command::Save(Draft::Scenario));
     assert_eq!(std::fs::read_to_string(&file).unwrap(), SCENARIO);
-    assert!(!obstacle.exists());
 }
 
 #[test]
@@ -143,7 +149,7 @@ fn a_search_or_campaign_that_was_cut_off_is_refused_by_the_name_of_the_file() {
     let (_guard, path) = folder();
     crate::ui::fresh::write_search(&path);
     let mut bench = bench();
-    for name in ["history.parquet", "generations.parquet", "verdict.json"] {
+    for name in ["history.parquet", "generations.parquet", "answer.json"] {
         let bytes = std::fs::read(path.join(name)).unwrap();
         std::fs::write(path.join(name), &bytes[..bytes.len() / 2]).unwrap();
         bench.state_mut().view.messages.clear();

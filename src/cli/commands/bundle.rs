@@ -69,7 +69,7 @@ fn is_finished(folder: &Path) -> Result<bool, Failure> {
     let last_tables: &[&str] = match kind {
         FolderKind::Run => return Ok(false),
         FolderKind::Sweep => &["runs", "configurations", "incidents"],
-        FolderKind::Search if has_answer(folder) => &["history", "generations"],
+        FolderKind::Search if hms_search::folder::has_ended(folder) => &["history", "generations"],
         FolderKind::Search => &["verdict"],
         FolderKind::Algorithms => &[],
     };
@@ -77,11 +77,4 @@ fn is_finished(folder: &Path) -> Result<bool, Failure> {
         kind.table(folder, table)?;
     }
     Ok(true)
-}
-
-/// Searches of earlier releases have one of these files, and no table of their verdict.
-fn has_answer(folder: &Path) -> bool {
-    [hms_search::RESULT_FILE, "verdict.json", "recommendation.json"]
-        .iter()
-        .any(|file| folder.join(file).is_file())
 }

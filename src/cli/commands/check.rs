@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use hms_inputs::effects::warnings;
 use hms_inputs::input_files::{FileKind, parse_stack, read};
-use hms_inputs::moved::present_path;
 use hms_inputs::plausibility;
 use hms_inputs::shell::quoted;
 use hms_inputs::{Inputs, Paths};
@@ -70,7 +69,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let stacks: Vec<_> = arguments.files.iter().filter_map(|path| stack_in(path)).collect();
     let mut wrong = Vec::new();
     for path in &arguments.files {
-        match check(&present_path(path), &stacks) {
+        match check(path, &stacks) {
             Ok(FileReport { text, warnings }) => {
                 output::print(&format!(
                     "{}  {}  {text}\n",
@@ -169,7 +168,7 @@ struct FileReport {
 
 /// The stack in a file, if it is a valid one. A pipe is left alone, since it can be read only once.
 fn stack_in(path: &Path) -> Option<Configuration> {
-    let path = Some(present_path(path)).filter(|path| path.is_file())?;
+    let path = Some(path.to_owned()).filter(|path| path.is_file())?;
     let text = read(&path).ok().filter(|text| matches!(FileKind::of(text), FileKind::Stack))?;
     parse_stack(&path.display().to_string(), &text).ok()
 }

@@ -8,8 +8,8 @@ use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, Table};
 use hms_inputs::shell::quoted;
 use hms_inputs::{Inputs, Paths};
+use hms_lab::compare::paired::{self, Better, Compared, LEVEL, Side, SideError};
 use hms_lab::compare::{self, Event, Objectives, Outcome};
-use hms_lab::comparison::{self, Better, Compared, LEVEL, Side, SideError};
 use hms_machine::Seed;
 use hms_machine::format::counted;
 use hms_study::outcomes::Severity;
@@ -205,12 +205,12 @@ fn compare_sides(arguments: &Arguments) -> Result<Outcome, Failure> {
 /// The side that a folder of results holds.
 fn folder(named: &str) -> Result<Side, Failure> {
     let folder = folders::find(Path::new(named))?;
-    Ok(comparison::open(&folder.to_string_lossy())?)
+    Ok(paired::open(&folder.to_string_lossy())?)
 }
 
 /// The stack that an argument names, under the name that the user gave it.
 fn stack(named: &Path, overrides: &[(String, String)]) -> Result<Preset, Failure> {
-    let found = comparison::stack(&built_in::find_or_folder(Kind::Stack, named)?)?;
+    let found = paired::stack(&built_in::find_or_folder(Kind::Stack, named)?)?;
     let name = named.display().to_string();
     let stack = hms_inputs::stack_with_values(&name, found.stack, overrides)?;
     Ok(Preset { name, stack, ..found })
@@ -238,7 +238,7 @@ fn run_both(
     let millis = inputs.scenario().run.duration.as_nanos() / 1_000_000 * runs as u64;
     let bar = CampaignBar::new("compare", millis, runs, arguments.quiet);
     let show = |event: Event| match event {
-        Event::StacksChecked => {
+        Event::Started(_) => {
             for preset in &stacks {
                 warn_of_ineffective_settings(&inputs.with_stack(preset.stack.clone()));
             }
@@ -246,6 +246,7 @@ fn run_both(
         Event::Expensive(expensive) => cost::report(expensive, arguments.quiet),
         Event::Advanced(nanos) => bar.advance(nanos),
         Event::RunEnded => bar.count(),
+        Event::Measured => {}
     };
     Ok(compare::run(&inputs, &stacks, &options, &show, &interrupt::is_requested)?)
 }
@@ -355,7 +356,7 @@ fn text(outcome: &Outcome) -> String {
     }
     // The fewest pairs that can be significant after correction, which takes all differences to
     // have the same sign.
-    let least = hms_lab::comparison::pairs_min(found.objectives.len());
+    let least = hms_lab::compare::paired::pairs_min(found.objectives.len());
 
     let few = match found.pairs < least {
         true => format!(

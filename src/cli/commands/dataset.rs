@@ -235,7 +235,7 @@ fn import(arguments: &ImportArguments) -> Result<(), Failure> {
 }
 
 fn write(out: &Path, data: &Imported) -> Result<(), Failure> {
-    for path in datasets::write(out, data).map_err(failure)? {
+    for path in datasets::write(out, data, &output::set_aside).map_err(failure)? {
         output::hint(&format!("written: {}", path.display()));
     }
     if let Imported::Trace(_) = data {

@@ -5,9 +5,9 @@ use std::thread::available_parallelism;
 
 use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, Table};
+use hms_lab::verify::selfcheck::{self, AnalyticCheck};
 use hms_sim::kernel::RunError;
 use hms_trial::canary::{self, Check};
-use hms_verify::selfcheck::{self, AnalyticCheck};
 use serde_json::{Value, json};
 
 use crate::failure::Failure;

@@ -6,7 +6,6 @@ pub(crate) mod bundle;
 pub(crate) mod check;
 pub(crate) mod compare;
 pub(crate) mod completions;
-pub(crate) mod conformance;
 pub(crate) mod dataset;
 pub(crate) mod doctor;
 pub(crate) mod evolve;

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 use hms_inputs::files;
+use hms_inputs::ledger::Ledger;
 use hms_lab::campaign_charts::{Axes, ChartError, search_charts, sweep_charts_with};
 use hms_lab::folders::FolderKind;
 use hms_machine::format::counted;
@@ -133,7 +134,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let (places, format) =
         places(arguments, &results, &kinds.iter().map(|kind| kind.name()).collect::<Vec<_>>())?;
     for (kind, path) in kinds.iter().zip(places) {
-        write(kind.name(), &path, format, |format| plots::draw(*kind, format, tone, &run))?;
+        write(arguments, kind.name(), &path, format, |format| {
+            plots::draw(*kind, format, tone, &run)
+        })?;
     }
     Ok(())
 }
@@ -177,7 +180,7 @@ fn of_campaign(
         &charts.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(),
     )?;
     for ((name, chart), path) in charts.iter().zip(places) {
-        write(name, &path, format, |format| draw_chart(chart, format, tone))?;
+        write(arguments, name, &path, format, |format| draw_chart(chart, format, tone))?;
         if !chart.remarks.is_empty() {
             output::message(&format!(
                 "warning: {name} has {} with fewer runs or a lower bound: see the marks",
@@ -190,12 +193,20 @@ fn of_campaign(
 
 /// Writes a picture, and warns of letters that it cannot show.
 fn write(
+    arguments: &Arguments,
     name: &str,
     path: &Path,
     format: Format,
     draw: impl Fn(Format) -> Vec<u8>,
 ) -> Result<(), Failure> {
-    files::replace(path, &draw(format)).map_err(|error| Failure::Failed(error.to_string()))?;
+    match (path.parent(), path.file_name()) {
+        (Some(folder), Some(file)) if arguments.out.as_deref() != Some(path) => {
+            let mut ledger = Ledger::of(folder);
+            ledger.replace(Path::new(file), &draw(format))?;
+            ledger.finish(&output::set_aside)?;
+        }
+        _ => files::replace(path, &draw(format))?,
+    }
     output::hint(&format!("{name} is in {}", path.display()));
 
     if format == Format::Png {

@@ -202,7 +202,7 @@ fn planned(plan: &Path, number: usize, detail: Detail) -> Result<Inputs, Failure
 
 fn failure(error: run::Error, inputs: &Inputs) -> Failure {
     match error {
-        run::Error::OtherResults(_) => Failure::Invalid(error.to_string()),
+        run::Error::OtherResults(_) | run::Error::Edited(_) => Failure::Invalid(error.to_string()),
         run::Error::Folder(error) => error.into(),
         run::Error::TooLarge(error) => error.into(),
         run::Error::Simulation(error) => run_failure(error, inputs),

@@ -118,6 +118,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         &interrupt::is_requested,
     )?;
     drop(bar);
+    outcome.set_aside.iter().for_each(|path| output::set_aside(path));
     if arguments.json {
         return output::print_json(&outcome.to_json());
     }
@@ -133,7 +134,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     Ok(())
 }
 
-fn summary(Outcome { result, folder }: &Outcome) -> String {
+fn summary(Outcome { result, folder, .. }: &Outcome) -> String {
     let mut text = format!("{}\n", paint(Style::Strong, &result.headline()));
     let Budget { faults, strength, duration } = result.budget;
     let _ = writeln!(

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::time::Instant as WallInstant;
 
 use hms_inputs::shell::quoted;
+use hms_lab::verify::swarm::{Case, Failure as Broken, Search, Summary, Trial, search};
 use hms_machine::Seed;
 use hms_machine::format::grouped;
-use hms_verify::swarm::{Case, Failure as Broken, Search, Summary, Trial, search};
 
 use crate::failure::Failure;
 use crate::progress::CountBar;
@@ -32,7 +32,7 @@ pub(crate) struct Arguments {
     #[arg(long, default_value_t = 10_000, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
     /// The first random seed; the others follow it.
-    #[arg(long, alias = "first", default_value_t = 0)]
+    #[arg(long, default_value_t = 0)]
     seed: u64,
     /// Number of threads; 0: one per core.
     #[arg(long, short, default_value_t = 0, value_name = "N")]
@@ -126,10 +126,9 @@ fn save_failure(trial: Trial, broken: &Broken, out: Option<&Path>) -> Failure {
     let path = out.map_or_else(|| PathBuf::from(name), Path::to_path_buf);
     let heading = short.run().err().as_ref().unwrap_or(broken).to_string().replace('\n', " ");
     let text = format!("# {heading}\n# hms swarm --replay {}\n{short}", path.display());
-    if let Err(error) = std::fs::write(&path, text) {
+    if let Err(error) = hms_inputs::files::replace(&path, text.as_bytes()) {
         return Failure::Failed(format!(
-            "{message}\ncannot write {}: {error}; `hms swarm --only {trial}` finds it again",
-            path.display()
+            "{message}\n{error}; `hms swarm --only {trial}` finds it again"
         ));
     }
     output::next(
@@ -146,10 +145,11 @@ fn save_failure(trial: Trial, broken: &Broken, out: Option<&Path>) -> Failure {
 
 fn replay(path: &Path) -> Result<(), Failure> {
     let wrong = |reason: String| Failure::Invalid(format!("{}: {reason}", path.display()));
-    let text = std::fs::read_to_string(path)
-        .map_err(|error| Failure::Invalid(format!("cannot read {}: {error}", path.display())))?;
-    let case: Case =
-        text.parse().map_err(|error: hms_verify::swarm::CaseError| wrong(error.to_string()))?;
+    let text = hms_inputs::text_files::read_text(path)
+        .map_err(|error| Failure::Invalid(error.to_string()))?;
+    let case: Case = text
+        .parse()
+        .map_err(|error: hms_lab::verify::swarm::CaseError| wrong(error.to_string()))?;
     match case.run() {
         Ok(()) => output::print(&format!("{} steps, no invariant violated\n", case.steps.len())),
         Err(broken) => Err(Failure::Failed(format!("the run fails: {broken}"))),

@@ -1,6 +1,6 @@
 //! Dates of files, as seconds since 1970 without a time zone.
 
-use chrono::{DateTime, Datelike, NaiveDate, NaiveTime, SubsecRound, Utc};
+use chrono::{DateTime, Datelike, NaiveDate, NaiveDateTime, NaiveTime, SubsecRound, Utc};
 
 /// Nanoseconds since 1970-01-01 00:00:00 of some calendar clock whose zone the source does not
 /// state.
@@ -13,26 +13,22 @@ const DAY_NANOS: i64 = 86_400 * NANOS;
 impl CivilTime {
     /// Reads `M/D/YYYY H:MM`.
     pub(crate) fn parse_month_first(text: &str) -> Option<Self> {
-        let (date, time) = text.split_once(' ')?;
-        let [month, day, year] = numbers(date, '/')?;
-        let [hour, minute] = numbers(time, ':')?;
-        Self::new([year, month, day], [hour, minute, 0], 0)
+        Self::new(NaiveDateTime::parse_from_str(text, "%m/%d/%Y %H:%M").ok()?)
     }
 
-    /// Reads `YYYY-MM-DD HH:MM:SS` with up to nine decimal places of a second.
+    /// Reads `YYYY-MM-DD HH:MM:SS`, with or without a fraction of a second.
     pub(crate) fn parse_year_first(text: &str) -> Option<Self> {
-        let (date, time) = text.split_once(' ')?;
-        let (time, fraction) = time.split_once('.').unwrap_or((time, "0"));
-        if fraction.len() > 9 || !fraction.bytes().all(|byte| byte.is_ascii_digit()) {
-            return None;
-        }
-        let nanos: i64 = format!("{fraction:0<9}").parse().ok()?;
-        Self::new(numbers(date, '-')?, numbers(time, ':')?, nanos)
+        Self::new(NaiveDateTime::parse_from_str(text, "%Y-%m-%d %H:%M:%S%.f").ok()?)
     }
 
     /// Midnight at the start of a day; `None` if the day does not exist.
-    pub(crate) fn start_of_day(year_month_day: [i64; 3]) -> Option<Self> {
-        Self::new(year_month_day, [0; 3], 0)
+    pub(crate) fn start_of_day([year, month, day]: [i64; 3]) -> Option<Self> {
+        let date = NaiveDate::from_ymd_opt(
+            year.try_into().ok()?,
+            month.try_into().ok()?,
+            day.try_into().ok()?,
+        )?;
+        Self::new(date.and_time(NaiveTime::MIN))
     }
 
     /// The time so many milliseconds after 1970; `None` if it is too far away.
@@ -40,23 +36,10 @@ impl CivilTime {
         millis.checked_mul(NANOS / 1_000).map(CivilTime)
     }
 
-    fn new(
-        [year, month, day]: [i64; 3],
-        [hour, minute, second]: [i64; 3],
-        nanos: i64,
-    ) -> Option<Self> {
-        let valid = (1900..2200).contains(&year)
-            && (0..24).contains(&hour)
-            && (0..60).contains(&minute)
-            && (0..61).contains(&second);
-        if !valid {
-            return None;
-        }
-        let date =
-            NaiveDate::from_ymd_opt(year as i32, month.try_into().ok()?, day.try_into().ok()?)?;
-        let midnight = date.and_time(NaiveTime::MIN).and_utc().timestamp();
-        // Added as seconds, so that a leap second is the first second of the next minute.
-        Some(CivilTime((midnight + hour * 3_600 + minute * 60 + second) * NANOS + nanos))
+    /// A leap second becomes the first second of the next minute.
+    fn new(time: NaiveDateTime) -> Option<Self> {
+        let nanos = time.and_utc().timestamp_nanos_opt()?;
+        (1900..2200).contains(&time.year()).then_some(CivilTime(nanos))
     }
 
     /// Nanoseconds since `earlier`; `None` where `earlier` is later.
@@ -89,18 +72,6 @@ impl std::fmt::Display for CivilTime {
             nanos => write!(f, ".{}", format!("{nanos:09}").trim_end_matches('0')),
         }
     }
-}
-
-fn numbers<const N: usize>(text: &str, separator: char) -> Option<[i64; N]> {
-    let mut parts = text.split(separator);
-    let mut numbers = [0; N];
-    for number in &mut numbers {
-        let part = parts.next()?;
-        let plain =
-            !part.is_empty() && part.len() <= 4 && part.bytes().all(|byte| byte.is_ascii_digit());
-        *number = if plain { part.parse().ok()? } else { return None };
-    }
-    parts.next().is_none().then_some(numbers)
 }
 
 #[cfg(test)]

@@ -43,7 +43,6 @@ impl CountSeries {
     /// [`DatasetError`] for a line that is not a whole number below 2^32, and for a file without
     /// any.
     pub fn parse(text: &str) -> Result<Self, DatasetError> {
-        let text = text.trim_start_matches('\u{feff}');
         table::refuse_formula_errors(text)?;
         let notation = Notation::of(b'\t');
         let mut counts = Vec::new();

@@ -153,7 +153,6 @@ pub(crate) fn read(
     shape: &Shape,
     mut visit: impl FnMut(&Row<'_>) -> Result<(), DatasetError>,
 ) -> Result<(), DatasetError> {
-    let text = text.trim_prefix('\u{feff}');
     refuse_formula_errors(text)?;
     let Start { delimiter, above } = shape.start(text);
     let notation = Notation::of(delimiter);

@@ -69,6 +69,3 @@ pub mod survival;
 pub mod testing;
 
 pub use random::{Rng, weighted_position};
-// Released paths.
-#[doc(hidden)]
-pub use testing::{bench, problems};

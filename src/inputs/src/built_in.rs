@@ -2,10 +2,10 @@
 //! command and of the app.
 
 use std::fs;
-use std::io::{self, Write};
+use std::io;
 use std::path::Path;
 
-use tempfile::NamedTempFile;
+use crate::files;
 
 /// The path of every built-in file, from the root of the repository, and its text.
 pub static FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/built_in.rs"));
@@ -21,11 +21,7 @@ pub fn unpack(root: &Path) -> io::Result<()> {
         if fs::read(&place).is_ok_and(|known| known == text.as_bytes()) {
             continue;
         }
-        let folder = place.parent().unwrap_or(root);
-        fs::create_dir_all(folder)?;
-        let mut file = NamedTempFile::new_in(folder)?;
-        file.write_all(text.as_bytes())?;
-        file.persist(&place)?;
+        files::replace(&place, text.as_bytes()).map_err(|error| error.source)?;
     }
     Ok(())
 }

@@ -7,12 +7,13 @@ use std::path::Path;
 pub fn quoted(word: impl AsRef<Path>) -> String {
     let text = word.as_ref().display().to_string();
     let text = if text.starts_with('-') { format!("./{text}") } else { text };
-    let plain = |letter: char| letter.is_ascii_alphanumeric() || "/._-+:=@,".contains(letter);
-    if !text.is_empty() && text.chars().all(plain) {
-        text
-    } else {
-        format!("'{}'", text.replace('\'', "'\\''"))
+
+    // The library would also quote `a=1,b`, which is easier to read without.
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "/._-+:=@,".contains(letter);
+    if !text.is_empty() && text.chars().all(is_plain) {
+        return text;
     }
+    shlex::Quoter::new().allow_nul(true).quote(&text).expect("only a zero byte is refused").into()
 }
 
 #[cfg(test)]
@@ -24,7 +25,7 @@ mod tests {
         let shown = ["results/shop-1", "my shop.toml", "it's", "-x.toml", "~/a", ""].map(quoted);
         assert_eq!(
             shown,
-            ["results/shop-1", "'my shop.toml'", "'it'\\''s'", "./-x.toml", "'~/a'", "''"]
+            ["results/shop-1", "'my shop.toml'", "\"it's\"", "./-x.toml", "'~/a'", "''"]
         );
     }
 }

@@ -14,6 +14,33 @@ const DIRECTIVES: [&str; 4] = ["proxy_pass", "grpc_pass", "fastcgi_pass", "uwsgi
 /// Clients that take a password after a flag of one letter.
 const CLIENTS: [&str; 6] = ["curl", "mongo", "mongosh", "mysql", "mysqladmin", "redis-cli"];
 
+/// Last words of the keys below which commands, arguments or variables stand.
+const COMMAND_ENDS: [&str; 10] = [
+    "args",
+    "arguments",
+    "cmd",
+    "command",
+    "entrypoint",
+    "env",
+    "environment",
+    "envvars",
+    "httpheaders",
+    "script",
+];
+
+const SCRIPT_ENDINGS: [&str; 5] = [".bash", ".js", ".py", ".sh", ".sql"];
+/// Directives of HAProxy and nginx that run a command or set a variable.
+const COMMAND_DIRECTIVES: [&str; 8] = [
+    "env",
+    "external-check command",
+    "fastcgi_param",
+    "http-request set-var",
+    "presetenv",
+    "set",
+    "setenv",
+    "uwsgi_param",
+];
+
 /// Whether the name of a variable, key, flag or file is usual for a credential.
 pub fn is_secret_name(name: &str) -> bool {
     let mut spaced = String::new();
@@ -100,6 +127,85 @@ fn redact_line(line: &str) -> String {
     kept.join(" ")
 }
 
+/// Whether a key has a command, arguments or variables, or is itself a variable or a script. A
+/// password can stand anywhere in these, and no name betrays it.
+pub fn is_command_or_variable(key: &str) -> bool {
+    let is_variable = key.contains(|letter: char| letter.is_ascii_uppercase())
+        && key.chars().all(|sign| matches!(sign, 'A'..='Z' | '0'..='9' | '_'));
+    let key = key.to_lowercase();
+    is_variable || COMMAND_ENDS.iter().chain(&SCRIPT_ENDINGS).any(|end| key.ends_with(end))
+}
+
+/// A text in any format without its commands, arguments and variables. A script has nothing else.
+pub fn without_commands(text: &str) -> String {
+    if text.starts_with("#!") {
+        return String::new();
+    }
+
+    let mut kept = Vec::new();
+    let mut opener = None;
+    for line in text.split('\n') {
+        let content = line.trim_start();
+        let depth = line.len() - content.len();
+        let is_item = content.starts_with("- ");
+        if opener
+            .is_some_and(|outer| content.is_empty() || depth > outer || (depth == outer && is_item))
+        {
+            continue;
+        }
+
+        let start = start_of_command(line);
+        // In `- args:`, the block begins at the key.
+        opener = start.map(|_| depth + if is_item { 2 } else { 0 });
+        kept.push(&line[..start.unwrap_or(line.len())]);
+    }
+    kept.join("\n")
+}
+
+/// The offset after the first key of a line that has a command or a variable.
+fn start_of_command(line: &str) -> Option<usize> {
+    let content = line.trim_start();
+    let begins = |directive: &&&str| {
+        content.strip_prefix(**directive).is_some_and(|rest| rest.starts_with([' ', '\t', '(']))
+    };
+    if let Some(directive) = COMMAND_DIRECTIVES.iter().find(begins) {
+        return Some(line.len() - content.len() + directive.len());
+    }
+
+    let is_of_key = |sign: char| sign.is_alphanumeric() || "_.-".contains(sign);
+    let mut ends = line.match_indices([':', '=']).map(|(end, _)| end);
+    ends.find(|end| {
+        let before = line[..*end].trim_end_matches([' ', '"', '\'']);
+        let key = before.rsplit(|sign| !is_of_key(sign)).next().unwrap_or("");
+        // In `server env:8080` or `http://env:8080`, it is a host.
+        let is_host =
+            line[*end..].strip_prefix(':').is_some_and(|rest| rest.starts_with(char::is_numeric));
+        is_command_or_variable(key) && (!is_host || before.trim_suffix(key).ends_with('{'))
+    })
+}
+
+/// A text without the users and queries of its URLs. Unless it `keeps_paths`, these go too, since
+/// that of a webhook is its credential.
+pub fn without_credentials(text: &str, keeps_paths: bool) -> String {
+    let mut kept = String::new();
+    for word in text.split_inclusive(char::is_whitespace) {
+        let bare = word.trim_end();
+        let query = bare.find('?').filter(|start| bare[*start..].contains('='));
+        let before_query = &bare[..query.unwrap_or(bare.len())];
+        match before_query.split_once("://") {
+            Some((scheme, rest)) => {
+                let address = rest.rsplit('@').next().unwrap_or(rest);
+                let ends: &[char] =
+                    if keeps_paths { &['?', '#', ';'] } else { &['?', '#', ';', '/'] };
+                kept.extend([scheme, "://", address.split(ends).next().unwrap_or(address)]);
+            }
+            None => kept += before_query,
+        }
+        kept += &word[bare.len()..];
+    }
+    kept
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -124,5 +230,30 @@ mod tests {
             let public = redact(text);
             assert!(!public.contains("1234") && public.contains("77"), "{public}");
         }
+    }
+
+    #[test]
+    fn commands_variables_and_the_credentials_of_urls_are_taken_out() {
+        for text in [
+            "command: [redis-cli, -a, 1234]\nport: 77",
+            "command:\n- redis-cli\n- 1234\nport: 77",
+            "- args:\n    - 1234\n  port: 77",
+            "\"extraEnv\": {\n  \"door\": 1234\n},\n\"port\": 77",
+            "DOOR=1234\nport=77",
+            "setenv DOOR 1234\nserver env:77",
+            "https://1234@git:77/shop",
+            "amqp://app:12/1234@queue:77",
+            "https://app:x@store/77?user=me@example.org&sig=1234",
+            "rewrite ^ /77?s=1234",
+            "set $door 1234;\nlisten 77;",
+            "77=${DOOR:1234}",
+        ] {
+            let public = without_credentials(&without_commands(text), true);
+            assert!(!public.contains("1234") && public.contains("77"), "{public}");
+        }
+        assert_eq!(
+            without_credentials("to https://chat:77/hooks/1234\nnow", false),
+            "to https://chat:77\nnow"
+        );
     }
 }

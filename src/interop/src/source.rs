@@ -24,11 +24,16 @@ pub fn rendered_from(name: &str) -> Option<&str> {
 pub struct Source {
     /// Its path, as the user would type it.
     pub name: String,
-    /// Its text, with the byte-order mark and line endings that the file has.
+    /// Its text, with the line endings that the file has, and without a byte-order mark.
     pub text: String,
 }
 
 impl Source {
+    /// A file that is a value of a ConfigMap, into which it was copied with its byte-order mark.
+    pub(crate) fn embedded(name: String, value: &str) -> Source {
+        Source { name, text: value.trim_prefix('\u{feff}').to_owned() }
+    }
+
     /// The template or kustomization from which it was rendered, if it is no file.
     pub fn rendered_from(&self) -> Option<&str> {
         rendered_from(&self.name)

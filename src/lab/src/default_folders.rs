@@ -50,8 +50,9 @@ pub fn write(inputs: &Inputs, outcome: &Outcome, build: &Build) -> Result<PathBu
     let live = if inputs.is_live() { "-live" } else { "" };
     let name = format!("{}{live}-{}", inputs.scenario().name, inputs.seed().0);
     let ours = |folder: &PathBuf| {
-        is_free(folder)
-            || manifest(folder).is_some_and(|stored| is_same(&stored, inputs, outcome, build))
+        let is_same =
+            manifest(folder).is_some_and(|stored| is_same(&stored, inputs, outcome, build));
+        is_free(folder) || (is_same && hms_results::edited_file(folder).is_none())
     };
     let folder = numbered(&name).find(ours).expect("there are more numbers than folders");
     hms_results::write(&folder, inputs, outcome, build)?;

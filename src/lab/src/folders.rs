@@ -48,9 +48,9 @@ pub enum TableError {
     /// It is not as it was written.
     #[error(transparent)]
     Damaged(#[from] ResultsError),
-    /// A search of an earlier release has not written it.
-    #[error("{} has no {file}, since an earlier release wrote it: repeat its `hms evolve` command with --fresh", folder.display())]
-    Earlier {
+    /// A finished search lacks it.
+    #[error("{} has no {file}: an earlier release wrote it, or the file was removed. To have one, repeat its `hms evolve` command with --fresh", folder.display())]
+    NotInSearch {
         /// The folder.
         folder: PathBuf,
         /// The file.
@@ -158,7 +158,7 @@ impl FolderKind {
         if path.is_file() {
             Ok(path)
         } else if self == FolderKind::Search && folder.join(RESULT_FILE).is_file() {
-            Err(TableError::Earlier { folder: folder.to_owned(), file })
+            Err(TableError::NotInSearch { folder: folder.to_owned(), file })
         } else if self == FolderKind::Run && folder.join(hms_results::MANIFEST).is_file() {
             Err(TableError::NotInRun { folder: folder.to_owned(), file })
         } else {

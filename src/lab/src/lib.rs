@@ -8,7 +8,6 @@
 pub mod advice;
 pub mod campaign_charts;
 pub mod compare;
-pub mod comparison;
 pub mod cost;
 pub mod default_folders;
 pub mod evolve;
@@ -18,12 +17,12 @@ pub mod import;
 #[cfg(target_os = "linux")]
 pub mod live;
 pub mod model_check;
-pub mod presets;
 pub mod review;
 pub mod run;
 pub mod stress;
 pub mod sweep;
 mod translation;
+pub mod verify;
 
 #[cfg(test)]
 #[allow(dead_code, reason = "shared by the tests of several crates")]
@@ -31,8 +30,9 @@ mod translation;
 mod fixture;
 
 // The manual has shown these paths.
+pub use compare::presets;
+pub use hms_evolve::proof as statistics;
 pub use hms_inspect::metrics;
-pub use hms_study::statistics;
 
 /// Tells whether the caller wants a use case to stop. It is asked at every step of a trial, from
 /// any thread, so it can also pause the work by blocking.

@@ -1,13 +1,13 @@
 //! Live runs beside simulated ones: the comparison of their figures, and scenarios with the times
 //! of this machine.
 
+use hms_evolve::proof::{CONFIDENCE, Estimate, estimate, paired_difference};
 use hms_inputs::{InputError, Inputs};
 pub use hms_live::{
     Capacity, Limits, LiveError, LiveRun, Measurements, Program, RunSpec, Setting, check, enter,
     run, run_with_alerts,
 };
 use hms_machine::Duration;
-use hms_study::statistics::{CONFIDENCE, Estimate, estimate, paired_difference};
 use hms_trial::{Incident, ObjectiveKind, Outcome, Unit};
 use serde::Serialize;
 

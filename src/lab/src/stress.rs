@@ -1,5 +1,6 @@
 //! The search for faults that a stack does not survive.
 
+use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
 use hms_search::stress::{self, StressError, StressProblem, StressResult};
@@ -15,6 +16,8 @@ pub struct Outcome {
     pub result: StressResult,
     /// Where that is stored.
     pub folder: PathBuf,
+    /// The new paths of the user's files that were in its way.
+    pub set_aside: Vec<PathBuf>,
 }
 
 impl Outcome {
@@ -47,8 +50,9 @@ pub fn run(
     };
     let result = stress::stress(problem, jobs, &watch)?;
     let folder = out.map_or_else(|| new_folder(&result.scenario), Path::to_owned);
-    stress::write(&folder, problem, &result)?;
-    Ok(Outcome { result, folder })
+    let set_aside = RefCell::new(Vec::new());
+    stress::write(&folder, problem, &result, &|path| set_aside.borrow_mut().push(path.to_owned()))?;
+    Ok(Outcome { result, folder, set_aside: set_aside.take() })
 }
 
 fn new_folder(scenario: &str) -> PathBuf {

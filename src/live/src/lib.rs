@@ -86,7 +86,3 @@ pub use error::LiveError;
 pub use limits::{Capacity, Limits, check};
 pub use measurements::{Measurements, Setting};
 pub use spec::{Program, RunSpec};
-
-/// The former name of [`RunSpec`].
-#[deprecated(note = "renamed to `RunSpec`")]
-pub type Plan = RunSpec;

@@ -1,5 +1,6 @@
 //! The times of this machine, and the values of a scenario that reproduce them.
 
+use hms_machine::statistics::average;
 use hms_scenario::model::Scenario;
 use hms_sim::cluster::topology::Distance;
 
@@ -62,8 +63,7 @@ impl Measurements {
 
     /// The mean of [`Measurements::core_wait`].
     pub fn core_wait_mean(&self) -> Option<f64> {
-        (!self.core_wait.is_empty())
-            .then(|| self.core_wait.iter().sum::<f64>() / self.core_wait.len() as f64)
+        (!self.core_wait.is_empty()).then(|| average(self.core_wait.iter()))
     }
 
     /// The 99th percentile of [`Measurements::timer_lateness`].
@@ -146,7 +146,7 @@ fn time(seconds: f64) -> String {
 }
 
 fn distribution(path: String, stated_nanos: f64, samples: &[f64]) -> Option<Setting> {
-    let mean = |values: &[f64]| values.iter().sum::<f64>() / values.len() as f64;
+    let mean = |values: &[f64]| average(values.iter());
     let mut sorted = samples.to_vec();
     sorted.sort_by(f64::total_cmp);
     let mut values = Vec::new();

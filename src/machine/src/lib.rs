@@ -86,23 +86,3 @@ pub use reason::Reason;
 pub use record::{BreakerState, Cause, Level, Record, Rung, Severity, Whole};
 pub use stack_fault::StackFault;
 pub use units::{Bytes, Duration, Instant, Ratio, RatioError};
-
-/// The former name of [`FallbackResponse`]. Variants cannot be imported through a type alias.
-#[deprecated(note = "renamed to `FallbackResponse`")]
-pub use call::FallbackResponse as Substitute;
-
-/// The former name of [`StateReplicas`].
-#[deprecated(note = "use StateReplicas")]
-pub type Holders = StateReplicas;
-
-#[cfg(test)]
-mod tests {
-    use super::{NodeId, StateReplicas};
-
-    #[test]
-    #[expect(deprecated, reason = "this is about the deprecated name")]
-    fn state_replicas_have_their_former_name_as_well() {
-        let one: super::Holders = StateReplicas::one(NodeId(1));
-        assert_eq!(one.first(), Some(NodeId(1)));
-    }
-}

@@ -1,5 +1,6 @@
 //! Trend, correlation and seasonality of curves. Values that are not finite are left out.
 
+use hms_machine::statistics::average;
 use hms_machine::{Duration, Instant};
 
 use crate::query::Curve;
@@ -49,7 +50,7 @@ impl Curve {
         let trend = self.trend()?;
         let mut rest: Vec<f64> =
             points.iter().map(|(at, value)| value - trend * seconds(*at)).collect();
-        let mean = rest.iter().sum::<f64>() / rest.len() as f64;
+        let mean = average(rest.iter());
         rest.iter_mut().for_each(|value| *value -= mean);
         let covariance =
             |lag: usize| rest.iter().zip(&rest[lag..]).map(|(one, other)| one * other).sum::<f64>();

@@ -148,9 +148,17 @@ def _connect(address: str) -> None:
     """Connect to a running cluster. Ray itself would try for many minutes where nothing listens."""
     try:
         place = urlsplit(address if "://" in address else f"//{address}")
+        if place.scheme not in ("", "ray"):
+            raise ValueError(f"that may be its dashboard. Give HOST:PORT as `ray start` prints it, or ray://{place.hostname}:10001")
         if place.port is not None:
             socket.create_connection((place.hostname, place.port), _CONNECT_SECONDS).close()
         ray.init(address=address, logging_level="error")
+    except RuntimeError as error:
+        # Ray refuses another version of Python or of itself in this way.
+        ray.shutdown()
+        raise InputError(
+            f"cannot use Ray at {address}: {str(error).strip()}\nUse the cluster's versions of Python and Ray here."
+        ) from None
     except (OSError, ValueError) as error:
         raise InputError(
             f"cannot reach Ray at {address}: {error}\nCheck it with `ray status`, or give no address to start Ray here."

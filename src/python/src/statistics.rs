@@ -1,9 +1,9 @@
 //! The laboratory's statistics. `hms.statistics` has checked the arguments.
 
 use hms_evolve::Rng;
+use hms_evolve::proof::bootstrap::{Bootstrap, Interval};
+use hms_evolve::proof::{self, Moments, paired};
 use hms_machine::Seed;
-use hms_study::statistics::bootstrap::{Bootstrap, Interval};
-use hms_study::statistics::{self, Moments, paired};
 use pyo3::prelude::*;
 
 use crate::errors::invalid;
@@ -20,7 +20,7 @@ fn ends(interval: Option<Interval>) -> PyResult<(f64, f64, f64)> {
 
 #[pyfunction]
 pub(crate) fn t_interval(values: Vec<f64>, confidence: f64) -> PyResult<(f64, f64, f64)> {
-    let found = statistics::estimate(&values, confidence);
+    let found = proof::estimate(&values, confidence);
     ends(found.and_then(|found| {
         found.interval().map(|(low, high)| Interval { estimate: found.mean, low, high })
     }))
@@ -44,7 +44,7 @@ pub(crate) fn quantile_interval(
     share: f64,
     confidence: f64,
 ) -> PyResult<(f64, f64, f64)> {
-    ends(statistics::quantile_interval(&values, share, confidence))
+    ends(proof::quantile_interval(&values, share, confidence))
 }
 
 #[pyfunction]
@@ -67,7 +67,7 @@ pub(crate) fn paired_test(
 
 #[pyfunction]
 pub(crate) fn holm(p_values: Vec<f64>) -> Vec<f64> {
-    statistics::holm(&p_values)
+    proof::holm(&p_values)
 }
 
 #[pyfunction]
@@ -77,17 +77,17 @@ pub(crate) fn effect_size(differences: Vec<f64>) -> Option<f64> {
 
 #[pyfunction]
 pub(crate) fn superiority(first: Vec<f64>, second: Vec<f64>) -> f64 {
-    statistics::superiority(&first, &second)
+    proof::superiority(&first, &second)
 }
 
 #[pyfunction]
 pub(crate) fn warmup(series: Vec<f64>) -> Option<usize> {
-    statistics::warmup(&series)
+    proof::warmup(&series)
 }
 
 #[pyfunction]
 pub(crate) fn sample_size(deviation: f64, half_width: f64, confidence: f64) -> usize {
-    statistics::sample_size(deviation, half_width, confidence)
+    proof::sample_size(deviation, half_width, confidence)
 }
 
 #[pyfunction]
@@ -97,5 +97,5 @@ pub(crate) fn enough(
     confidence: f64,
     least: usize,
 ) -> Option<usize> {
-    statistics::enough(&values, half_width, confidence, least)
+    proof::enough(&values, half_width, confidence, least)
 }

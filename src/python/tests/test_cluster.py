@@ -104,3 +104,22 @@ def test_an_unreachable_ray_is_reported_before_a_stored_search_is_touched() -> N
         message = command(f"{search} --fresh --engine ray --address 127.0.0.1:{closed.getsockname()[1]}", 2)
     assert "cannot reach Ray" in message
     assert files("stored") == before
+
+
+def test_the_address_of_a_dashboard_is_refused() -> None:
+    message = command("evolve small.toml --from istio --engine ray --address http://127.0.0.1:8265", 2)
+    assert "dashboard" in message
+    assert "ray://127.0.0.1:10001" in message
+
+
+def test_a_cluster_with_another_python_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("RAY_USAGE_STATS_ENABLED", "0")
+    monkeypatch.setenv("RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER", "0")
+    as_older = "import sys, ray, ray._private.utils as u; u.compute_version_info = lambda: (ray.__version__, '3.8.0')"
+    program = f"{as_older}; from hms.__main__ import main; sys.exit(main())"
+    with cluster.Cluster(cores=1):
+        line = f"evolve small.toml --from istio --engine ray --address {ray.get_runtime_context().gcs_address}"
+        ended = subprocess.run([sys.executable, "-c", program, *line.split()], capture_output=True, text=True, check=False)
+    assert ended.returncode == 2, ended.stderr
+    assert "Python: 3.8.0" in ended.stderr
+    assert "Traceback" not in ended.stderr

@@ -158,6 +158,3 @@ pub use message::{Body, Campaign, Contact, Message, Outcome};
 pub use mutants::Mutant;
 pub use node::{Effect, Raft, Refusal, Role};
 pub use settings::{Conflict, Settings};
-// Released paths.
-#[doc(hidden)]
-pub use testing::{group, linearizability, script, swarm};

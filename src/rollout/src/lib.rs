@@ -139,11 +139,3 @@ pub use releases::{Holding, Releases, Stale, StartError};
 pub use settings::{Direction, Sample, Settings, Unsuitable};
 pub use stage::{RollbackCause, Stage};
 pub use waves::Waves;
-
-/// The former name of [`RolloutPlan`].
-#[deprecated(note = "renamed to `RolloutPlan`")]
-pub type Plan = RolloutPlan;
-
-/// The former name of [`CanaryVerdict`]. Variants cannot be imported through a type alias.
-#[deprecated(note = "renamed to `CanaryVerdict`")]
-pub use self::CanaryVerdict as Verdict;

@@ -52,6 +52,7 @@ mod run;
 mod stages;
 mod storage;
 pub mod stress;
+mod work;
 
 #[cfg(test)]
 #[allow(dead_code, reason = "shared by the tests of several crates")]
@@ -91,7 +92,7 @@ pub use result::launch::Launch;
 pub use result::recommendation::{Recommendation, Verdict};
 pub use result::sections::{confirmed, share};
 pub use result::{charts, folder, listing, summary};
-pub use run::{SearchOptions, compare_variants, cost_of_comparison, tune};
+pub use run::{compare_variants, cost_of_comparison, tune};
 pub use stages::analysis::contenders::{BASE, Contender, Role};
 pub use stages::analysis::pilot::{Advice, CLAIM, Pilot, pilot};
 pub use stages::answer::study::{BEST, RECOMMENDED, REPORT, SO_FAR, Study};
@@ -106,3 +107,4 @@ pub use stages::{Phase, SearchProgress, analysis};
 pub use storage::no_recommendation::NoRecommendation;
 pub use storage::tables::{CURVES, FAULTS, FRONT, GENERATIONS, HISTORY, VERDICT};
 pub use storage::{BASE_STACK, EvolveError, Opening};
+pub use work::SearchOptions;

@@ -2,6 +2,7 @@
 
 use hms_study::outcomes::Size;
 
+use crate::campaign::settings::Baselines;
 use crate::genes::space::Changes;
 use crate::plan::change::StoredChange;
 use crate::plan::method::Stage;
@@ -9,15 +10,17 @@ use crate::plan::sizes::Sizes;
 use crate::plan::tolerance::Tolerance;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::rate;
+use crate::result::files;
 use crate::result::folder::StoredResult;
 use crate::result::recommendation::Stored;
-use crate::run::{SearchOptions, run_in};
 use crate::stages::Run;
 use crate::stages::answer::SearchResult;
+use crate::stages::evolve::course::Course;
 use crate::stages::front::Point;
 use crate::stages::guard::Rejected;
 use crate::storage::no_recommendation::NoRecommendation;
 use crate::storage::{EvolveError, Folder};
+use crate::work::{SearchOptions, Writing, analyze, run_in};
 
 /// What a user wants to have confirmed in place of the winner.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -38,6 +41,34 @@ pub fn pick(pick: &Pick, options: &SearchOptions<'_>) -> Result<SearchResult, Se
     NoRecommendation::check(path)?;
     let folder = Folder::if_free(path).ok_or(EvolveError::Busy { folder: path.to_owned() })?;
     let stored = StoredResult::read(path)?.ok_or(NoRecommendation::Unfinished(path.to_owned()))?;
+    confirm(&folder, &stored, pick, options, Writing::All, Course::default(), None)
+}
+
+/// Makes the pick that a folder holds again, from its trials. Only an `analysis` changes the folder.
+/// `course` has the generations of the search.
+pub(crate) fn again(
+    folder: &Folder,
+    stored: &StoredResult,
+    course: Course,
+    analysis: Option<Baselines>,
+    options: &SearchOptions<'_>,
+) -> Result<SearchResult, SearchError> {
+    let without = stored.findings.left_out.iter().map(|change| change.text.clone()).collect();
+    let has_news = analysis.is_some() || !files::is_whole(&folder.path);
+    let writing = if has_news { Writing::News } else { Writing::Nothing };
+    confirm(folder, stored, &Pick { point: None, without }, options, writing, course, analysis)
+}
+
+fn confirm(
+    folder: &Folder,
+    stored: &StoredResult,
+    pick: &Pick,
+    options: &SearchOptions<'_>,
+    writing: Writing,
+    course: Course,
+    analysis: Option<Baselines>,
+) -> Result<SearchResult, SearchError> {
+    let path = folder.path.as_path();
     let findings = &stored.findings;
     let (mut inputs, _) = Stored::read(path)?;
     let mut plan = match inputs.take_campaign(&stored.inputs, path)? {
@@ -91,7 +122,7 @@ pub fn pick(pick: &Pick, options: &SearchOptions<'_>) -> Result<SearchResult, Se
     }
     let mut stages = vec![Stage::Guard, Stage::Confirm, Stage::OfferReplicas, Stage::Explain];
     stages.retain(|stage| plan.stages.contains(stage));
-    run_in(&folder, &plan, options, |mut trials, surroundings| {
+    run_in(folder, &plan, options, writing, |mut trials, surroundings| {
         if plan.objectives().is_empty() {
             trials.set_objectives(
                 findings.objectives.iter().map(|outcome| outcome.objective.clone()).collect(),
@@ -109,6 +140,7 @@ pub fn pick(pick: &Pick, options: &SearchOptions<'_>) -> Result<SearchResult, Se
             plan.seeds.validation_sample(),
         )?;
         run.front = front;
+        run.course = course;
         run.effort = findings.effort;
         run.guard.tolerance = Tolerance::Picked;
         run.guard.rejected = second_answers;
@@ -119,6 +151,9 @@ pub fn pick(pick: &Pick, options: &SearchOptions<'_>) -> Result<SearchResult, Se
         if let Some(result) = &mut run.result {
             result.held_back.clone_from(&findings.held_back);
             result.failures.clone_from(&findings.failures);
+        }
+        if let Some(which) = analysis {
+            analyze(&mut run, which)?;
         }
         Ok(run)
     })

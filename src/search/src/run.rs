@@ -1,55 +1,33 @@
-//! Runs a plan in its folder: the lock, the log of trials, and the files of the result.
+//! Runs a plan in its folder: the lock, and what a folder that is in use keeps.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use hms_inputs::Inputs;
 use hms_machine::format::{counted, grouped};
-use hms_results::Build;
 use hms_study::cache::{Cache, ProgramId};
-use hms_study::outcomes::{Allowance, Size, Table, Workers};
-use hms_study::trials::Step;
+use hms_study::outcomes::{Allowance, Table, Workers};
 
-use crate::compare::references;
 use crate::compare::variants::{self, Ranking};
+use crate::pick;
 use crate::plan::pace::{self, Estimate, Pace};
-use crate::plan::seeds::Sample;
+use crate::plan::tolerance::Tolerance;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::objective::refuse_if_nothing_fails;
-use crate::rating::trials::{BASELINE, Trials};
-use crate::result::{about, files, inheritance, tables};
+use crate::result::folder::StoredResult;
+use crate::result::recommendation::Stored;
+use crate::result::upgrade::inheritance;
+use crate::result::{about, files};
 use crate::stages::answer::SearchResult;
-use crate::stages::evolve::with_parts;
+use crate::stages::evolve::course::Course;
+use crate::stages::evolve::{SearchEnd, with_parts};
 use crate::stages::{Phase, Run, SearchProgress, Surroundings};
-use crate::storage::draft::Draft;
 use crate::storage::{EvolveError, Folder, Opening, TRIAL_LOG};
+use crate::work::{SearchOptions, Writing, analyze, check_workers, run_in, table};
 
 /// A limit that is too short is answered with one that leaves the generations room too.
 const LIMIT_SUGGESTED: f64 = 1.5;
-/// The file with the times of a scaled search's trials.
-const BATCHES: &str = "batches.csv";
-
-/// How to run a search.
-pub struct SearchOptions<'a> {
-    /// The folder of the results.
-    pub out: &'a Path,
-    /// How to treat a folder that holds a search.
-    pub opening: Opening,
-    /// Threads; 0: one per core. Results do not depend on it.
-    pub jobs: usize,
-    /// Other machines that run the trials in place of these threads, with the same results.
-    pub workers: Option<&'a dyn Workers>,
-    /// The search ends after about this time, with all its stages.
-    pub time: Option<Duration>,
-    /// The program.
-    pub build: &'a Build,
-    /// Called at every step of a trial, from any thread; it returns false to stop.
-    pub watch: &'a (dyn Fn(Step) -> bool + Sync),
-    /// Called before every generation and phase.
-    pub show: &'a dyn Fn(SearchProgress),
-}
-
-/// Runs a search. In a folder that holds the same search, trials that are known are not run again.
+/// Runs a search. In a folder that holds the same search, trials that are known are not run again,
+/// and a point that the user has picked stays the result.
 ///
 /// # Errors
 /// [`SearchError`]; after [`EvolveError::Stopped`] the same call continues the search.
@@ -70,13 +48,45 @@ pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResu
         check_workers(&table).and(refusal)?;
     }
 
-    let folder = take(plan, options)?;
-    about::write(&folder.path, plan, options.opening == Opening::Resume)
-        .map_err(EvolveError::from)?;
+    in_folder(plan, options, |folder, is_finished| {
+        let stored = StoredResult::read(&folder.path).ok().flatten().filter(|_| is_finished);
+        let Some(stored) = stored else {
+            about::write(&folder.path, plan, options.opening == Opening::Resume)
+                .map_err(EvolveError::from)?;
+            return Ok(search(folder, plan, options, (began, pace), Writing::All)?.0);
+        };
+
+        // A time limit must not shorten a search that has come to its end before.
+        let was_cut_short = stored.findings.effort.ended == SearchEnd::Time;
+        let options = &SearchOptions { time: options.time.filter(|_| was_cut_short), ..*options };
+        if Stored::read(&folder.path)?.0.tolerance != Tolerance::Picked {
+            return Ok(search(folder, plan, options, (began, pace), Writing::News)?.0);
+        }
+
+        // The analysis of a pick and a comparison of methods need the generations.
+        let mut course = Course::default();
+        if !was_cut_short || plan.analysis.is_some() {
+            let mut generations = plan.clone();
+            generations.analysis = None;
+            course = search(folder, &generations, options, (began, pace), Writing::Nothing)?.1;
+        }
+        pick::again(folder, &stored, course, plan.analysis, options)
+    })
+}
+
+/// Performs the stages of a plan that `began` at some time, and returns the generations too.
+fn search(
+    folder: &Folder,
+    plan: &SearchPlan,
+    options: &SearchOptions<'_>,
+    (began, pace): (Instant, Pace),
+    writing: Writing,
+) -> Result<(SearchResult, Course), SearchError> {
     let inherited = inheritance::inherited(&folder.path, plan, options.opening)?;
 
     let mut report = None;
-    let result = run_in(&folder, plan, options, |trials, surroundings| {
+    let mut course = Course::default();
+    let result = run_in(folder, plan, options, writing, |trials, surroundings| {
         let table = trials.table;
         let until = options.time.map(|time| began + time);
         let begin = || Run::begin(trials, 0, Surroundings { began, pace, ..surroundings });
@@ -86,11 +96,12 @@ pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResu
 
         let mut performed = run.perform(&plan.stages);
         if let (Ok(()), Some(which), None) = (&performed, plan.analysis, options.time) {
-            performed = run.analyze(|analyst| {
-                Ok((references::methods(analyst, which)?, references::fresh_searches(analyst)?))
-            });
+            performed = analyze(&mut run, which);
         }
-        if performed.is_err() && run.result.is_none() {
+        if writing == Writing::Nothing {
+            course = run.course.clone();
+        }
+        if performed.is_err() && run.result.is_none() && writing == Writing::All {
             report = run.report_so_far();
         }
         if let Some(report) = &report {
@@ -109,7 +120,7 @@ pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResu
         Err(SearchError::Folder(EvolveError::BudgetSpent)) => {
             Err(EvolveError::TimeUp { folder, best, report }.into())
         }
-        result => result,
+        result => Ok((result?, course)),
     }
 }
 
@@ -131,11 +142,6 @@ pub fn compare_variants(
     let (time_left, phase) = (estimate.time, Phase::Planned(estimate));
     (options.show)(SearchProgress { phase, done: 0, expected, time_left, nothing_fails: false });
 
-    let folder = take(plan, options)?;
-    if options.opening == Opening::Fresh {
-        variants::remove_others(&folder.path, compared).map_err(EvolveError::from)?;
-    }
-
     let search = |plan: &SearchPlan, out: &Path| {
         let goes_on = options.opening == Opening::Resume && plan.is_in(out);
         let opening = if goes_on { Opening::Resume } else { Opening::Fresh };
@@ -143,23 +149,51 @@ pub fn compare_variants(
         count();
         Ok(result.leaders)
     };
-    let (ranking, _) = with_trials(&folder.path, options, |table| {
-        variants::compare(plan, compared, table, &folder.path, search)
-    })?;
-    ranking.map_err(|error| match error {
-        SearchError::Folder(EvolveError::Interrupted | EvolveError::Stopped { .. }) => {
-            EvolveError::Stopped { folder: folder.path, best: None, report: None }.into()
-        }
-        error => error,
+    in_folder(plan, options, |Folder { path, .. }, _| {
+        let (ranking, _) = with_trials(path, options, |table| {
+            variants::compare(plan, compared, table, path, options.set_aside, search)
+        })?;
+        ranking.map_err(|error| match error {
+            SearchError::Folder(EvolveError::Interrupted | EvolveError::Stopped { .. }) => {
+                EvolveError::Stopped { folder: path.clone(), best: None, report: None }.into()
+            }
+            error => error,
+        })
     })
 }
 
-/// Locks the folder of a plan, and writes what it has from the start.
-fn take(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<Folder, EvolveError> {
-    inheritance::take_over(options.out, plan, options.opening)?;
-    let folder = Folder::take(&plan.identity(), plan.text(), options.out, options.opening)?;
-    files::begin(&folder.path, plan)?;
-    Ok(folder)
+/// Does the work of a plan in its locked folder, and tells it whether that has a finished result.
+fn in_folder<T>(
+    plan: &SearchPlan,
+    options: &SearchOptions<'_>,
+    work: impl FnOnce(&Folder, bool) -> Result<T, SearchError>,
+) -> Result<T, SearchError> {
+    let path = options.out;
+    let is_new = !path.join(TRIAL_LOG).exists() && !crate::folder::is_in(path);
+    inheritance::take_over(path, plan, options.opening).map_err(EvolveError::from)?;
+    let folder =
+        Folder::take(&plan.identity(), plan.text(), path, options.opening, options.set_aside)?;
+
+    let is_finished = options.opening == Opening::Resume
+        && (variants::is_in(path) || matches!(StoredResult::read(path), Ok(Some(_))));
+    if !is_finished {
+        files::begin(path, plan, options.set_aside).map_err(EvolveError::from)?;
+    }
+
+    let done = work(&folder, is_finished);
+    if is_new && done.as_ref().is_err_and(is_refusal) {
+        files::take_back(path);
+        folder.remove_if_empty();
+    }
+    done
+}
+
+/// Whether the same command would end in the same way, so that its trials are of no use.
+fn is_refusal(error: &SearchError) -> bool {
+    match error {
+        SearchError::Folder(error) => matches!(error, EvolveError::BaseFails { .. }),
+        error => !matches!(error, SearchError::Workers(_)),
+    }
 }
 
 /// The trials of the comparison in a plan, and its cost in words if so many run at a time.
@@ -250,103 +284,4 @@ fn announce(
         });
     }
     Ok(pace)
-}
-
-/// Does some work with the trials of a folder, and writes its result there.
-pub(crate) fn run_in(
-    folder: &Folder,
-    plan: &SearchPlan,
-    options: &SearchOptions<'_>,
-    work: impl for<'a> FnOnce(Trials<'a>, Surroundings<'a>) -> Result<Run<'a>, SearchError>,
-) -> Result<SearchResult, SearchError> {
-    let folder = folder.path.as_path();
-    let cache = Cache::open(&folder.join(TRIAL_LOG), &ProgramId::here(options.build))
-        .map_err(EvolveError::from)?;
-    let table = table(&cache, options)?;
-
-    let store = |run: &Run<'_>| Ok(record(folder, run)?);
-    let surroundings = Surroundings {
-        folder,
-        show: options.show,
-        time: options.time,
-        ..Surroundings::quiet(&store)
-    };
-    let run = table.fill_idle_cores(&last_runs_of_baseline(plan), || {
-        work(Trials::new(plan, &table), surroundings)
-    });
-
-    // A search that was interrupted relies on the log, so a failure to write it comes first.
-    if let Some(error) = cache.take_error() {
-        return Err(EvolveError::from(error).into());
-    }
-    check_workers(&table)?;
-
-    let (trials_run, trials_known) = cache.computed_and_known();
-    let mut run = run?;
-    let mut result =
-        SearchResult { trials_run, ..run.result.take().expect("the stages end with a result") };
-    if let Some(study) = &mut result.study {
-        study.trials_known = trials_known;
-    }
-
-    // CPU times say nothing about trials that came from the log, or ran on other machines.
-    let ran_mostly_here = options.workers.is_none() && 2 * trials_run > result.effort.trials;
-    if plan.sizes.are_scaled() && ran_mostly_here {
-        let times = table.times_as_csv();
-        hms_inputs::files::replace(&folder.join(BATCHES), times.as_bytes())
-            .map_err(EvolveError::from)?;
-    }
-
-    write_result(folder, &run, &result)?;
-    Ok(result)
-}
-
-/// Replaces the folder's result, or leaves all of it.
-fn write_result(folder: &Path, run: &Run<'_>, result: &SearchResult) -> Result<(), EvolveError> {
-    let draft = Draft::of(folder)?;
-    tables::write_finalists(&draft.path, &run.trials, &run.finalists, &run.names(), &result.front)?;
-    files::write(&draft.path, run.plan, run.winner(), result)?;
-    Ok(draft.publish(&files::marks())?)
-}
-
-/// Stores the result, or else the tables and the best candidate so far.
-fn record(folder: &Path, run: &Run<'_>) -> Result<(), EvolveError> {
-    if let Some(result) = &run.result {
-        return write_result(folder, run, result);
-    }
-
-    if run.search.generation() > 0 {
-        files::write_best_so_far(folder, run.plan, run.search.leader(), None)?;
-    }
-    Ok(tables::write_search(folder, run.plan, run.trials.criteria(), &run.course)?)
-}
-
-fn table<'a>(cache: &'a Cache, options: &SearchOptions<'a>) -> Result<Table<'a>, EvolveError> {
-    let threads = options.workers.map_or(options.jobs, Workers::slots);
-    Ok(Table::new(cache, threads, options.watch)?.with_workers(options.workers))
-}
-
-fn check_workers(table: &Table<'_>) -> Result<(), SearchError> {
-    table.workers_error().map_or(Ok(()), |why| Err(SearchError::Workers(why.to_owned())))
-}
-
-/// The baseline's trials on the validation and held-out seeds, which every search ends with.
-fn last_runs_of_baseline(plan: &SearchPlan) -> Vec<(Inputs, Size)> {
-    // The baseline is fixed from the start, and only the verdict reads these trials.
-    let held_out = plan.seeds.held_out(BASELINE, 0, plan.seeds.held_out_min);
-
-    let mut runs = Vec::new();
-    for (sample, size) in [
-        (plan.seeds.validation_sample(), plan.sizes.survivors),
-        (Sample::new(&held_out, &held_out[..plan.seeds.held_out_others]), plan.sizes.verdict),
-    ] {
-        let mut batches = sample.batches();
-        batches.retain(|(condition, _)| plan.method.ranked_in.contains(condition));
-        for (condition, seeds) in batches {
-            for inputs in &plan.conditions[plan.last_phase()][&condition] {
-                runs.extend(seeds.iter().map(|seed| (inputs.with_seed(*seed), size)));
-            }
-        }
-    }
-    runs
 }

@@ -98,7 +98,7 @@ impl Cache {
     /// is set aside first.
     pub fn open(path: &Path, program: &ProgramId) -> Result<Cache, FileError> {
         if !Cache::fits(path, program)? {
-            std::fs::rename(path, name_aside(path)).map_err(FileError::new("rename", path))?;
+            hms_inputs::files::set_aside(path)?;
         }
         let mut file = OpenOptions::new()
             .read(true)
@@ -212,17 +212,6 @@ fn beginning(path: &Path, length: usize) -> Result<Vec<u8>, FileError> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
         Err(error) => Err(FileError::new("read", path)(error)),
     }
-}
-
-/// A free name for a log that is set aside: a rename would replace an existing file.
-fn name_aside(path: &Path) -> PathBuf {
-    let mut aside = path.with_added_extension("old");
-    let mut count = 1;
-    while aside.symlink_metadata().is_ok() {
-        count += 1;
-        aside = path.with_added_extension(format!("old-{count}"));
-    }
-    aside
 }
 
 /// What a result depends on besides the run.

@@ -25,7 +25,6 @@ pub mod scorecard;
 pub mod sensitivity;
 pub mod slos;
 pub mod sources;
-pub mod statistics;
 pub mod trials;
 pub mod units;
 pub mod verdict;

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::Path;
 
+use hms_machine::statistics::average;
 use polars::prelude::*;
 
 use crate::units::time_text;
@@ -45,7 +46,7 @@ impl Noticed {
         if noticed == 0 {
             return Noticed { faults, ..Noticed::default() };
         }
-        let share = shares.iter().sum::<f64>() / shares.len() as f64;
+        let share = average(shares.iter());
         Noticed { faults, left_out: faults - noticed, share }
     }
 

@@ -14,8 +14,8 @@ use hms_trial::{Definition, Figure};
 
 use crate::outcomes::difference::{Difference, LEVEL, Question, answer, pairs_min};
 use crate::pooling::{Contrast, Observation, Pair, loss};
-use crate::statistics::Estimate;
 use crate::trials::{Measured, value_of};
+use hms_evolve::proof::Estimate;
 
 /// If more pairs than this would be needed, no number is given.
 const PAIRS_MAX: f64 = 10_000.0;

@@ -2,9 +2,9 @@
 
 use hms_trial::ObjectiveKind;
 
-use crate::statistics::Estimate;
 use crate::trials::{Measured, pool_of};
 use crate::verdict::{Judged, Target, judge_mean};
+use hms_evolve::proof::Estimate;
 
 /// The objective that says which share of a scenario's own objectives a run has met.
 pub const SHARE_MET: &str = ObjectiveKind::SlosKept.name();

@@ -8,7 +8,7 @@
 use hms_machine::listed;
 use serde::Serialize;
 
-use crate::statistics::Estimate;
+use hms_evolve::proof::Estimate;
 
 /// If more seeds than this would be needed, no number is given.
 const SEEDS_MAX: f64 = 100_000.0;

@@ -6,7 +6,7 @@ use egui::{
     pos2, vec2,
 };
 use hms_lab::campaign_charts::titles;
-use hms_lab::comparison::{Better, Compared};
+use hms_lab::compare::paired::{Better, Compared};
 use hms_search::{Objective, percent};
 
 use crate::command::{Command, Draft, Kind, PolicyAction};

@@ -292,7 +292,7 @@ fn sentence(sweep: &Snapshot, objective: &Objective) -> Option<String> {
         )
     )
     .then(|| Objective::from(ObjectiveKind::RestoreCensored));
-    // A sweep of an earlier release has no column for this.
+    // Not every table has a column for this.
     if all.iter().any(|(place, _)| has_some(*place, "censored"))
         || censored.is_some_and(|censored| {
             censored != *objective

@@ -20,7 +20,7 @@ pub use outcome::{Advice, Line, Outcome, Table};
 pub use plan::{Plan, Progress, rough_time};
 pub use plane::{Click, Dot, Plane};
 
-use super::search::{Course, Search, Winner, title};
+use super::search::{Search, Winner, title};
 use crate::figures::with_unit;
 
 /// What the folder of a search holds.
@@ -40,11 +40,11 @@ pub struct Optimization {
     pub faults: [Vec<OfFault>; 2],
     /// The charts of each objective.
     pub objectives: Vec<ObjectiveCharts>,
-    /// Its candidates by generation; `None` in folders of releases up to 0.5.
+    /// Its candidates by generation; `None` if its tables lack their parents.
     pub family: Option<Family>,
     /// Each objective against the next; empty with one objective, and until the search has ended.
     pub planes: Vec<Plane>,
-    /// The result, once the search has ended. Campaigns of earlier releases have none.
+    /// The result, once the search has ended. It may have only a summary instead.
     pub result: Option<StoredResult>,
     /// The verdict in words, once the search has ended.
     pub outcome: Option<Outcome>,
@@ -102,30 +102,18 @@ impl Optimization {
     /// If a file is damaged.
     pub fn read(path: &Path, inputs: Option<&Inputs>) -> Result<Optimization, Box<dyn Error>> {
         let search = Search::read(path)?;
-        let is_campaign = !folder::is_in(path) || path.join("campaign.toml").is_file();
-        let charts = if folder::is_in(path) { Charts::read(path)? } else { None };
-        let objectives = match &charts {
-            Some(charts) => by_objective(charts),
-            None => {
-                search.courses.iter().map(|course| of_earlier_campaign(&search, course)).collect()
-            }
-        };
+        let is_campaign = path.join("campaign.toml").is_file();
+        let charts = Charts::read(path)?;
+        let objectives = charts.as_ref().map(by_objective).unwrap_or_default();
         let result = StoredResult::read(path)?;
         let outcome = match &result {
             Some(result) => Some(Outcome::of(result, &search)),
-            None if charts.is_none() => Outcome::of_summary(&search),
+            None if folder::has_ended(path) => Outcome::of_summary(&search),
             None => None,
         };
         let columns = Vec::from_iter(objectives.iter().map(|charts| charts.column.as_str()));
         let plane = |up| Plane::of(&search, &columns, up, result.as_ref());
-        let of_earlier_release = result.as_ref().map(|result| Launch {
-            inputs: result.inputs.clone(),
-            baseline: result.findings.baseline.clone(),
-            request: result.findings.request.clone(),
-            start: Vec::new(),
-            campaign: None,
-        });
-        let launch = Launch::read(path)?.or(of_earlier_release);
+        let launch = Launch::read(path)?;
         let family = |charts: &Charts| {
             Some(Family::of(charts.evolution.clone()?, charts.objectives.clone()))
         };
@@ -215,36 +203,4 @@ fn by_objective(charts: &Charts) -> Vec<ObjectiveCharts> {
         curves: charts.curves.iter().map(|(_, curves)| curves[at].clone()).collect(),
     };
     charts.objectives.iter().enumerate().map(of).collect()
-}
-
-/// A campaign of an earlier release has only its tables of candidates.
-fn of_earlier_campaign(search: &Search, course: &Course) -> ObjectiveCharts {
-    let lines = [
-        ("best candidate so far", CurveRole::Data, &course.best),
-        ("baseline", CurveRole::Baseline, &course.base),
-        ("best preset", CurveRole::Reference, &course.preset),
-    ];
-    let mut curves = Vec::new();
-    for (name, role, points) in lines.into_iter().filter(|(.., points)| !points.is_empty()) {
-        let points =
-            points.iter().map(|[generation, value]| [search.trials_after(*generation), *value]);
-        let points = points.collect();
-        curves.push(ChartCurve { name: name.to_owned(), points, role, ..ChartCurve::default() });
-    }
-    let convergence = Chart {
-        title: "Convergence".to_owned(),
-        subtitle: "On the search seeds".to_owned(),
-        across: "trials".to_owned(),
-        up: title(&search.history, &course.objective),
-        curves,
-        ..Chart::default()
-    };
-    ObjectiveCharts {
-        column: course.objective.clone(),
-        factor: 1.0,
-        convergence,
-        is_relative: false,
-        curves: Vec::new(),
-        changes: Vec::new(),
-    }
 }

@@ -92,7 +92,7 @@ impl Outcome {
         }
     }
 
-    /// The verdict of a campaign whose folder has only `verdict.json`, or its report.
+    /// The verdict of a search that has only a summary.
     pub(super) fn of_summary(search: &Search) -> Option<Outcome> {
         let mut stacks = search.winners.clone();
         stacks.sort_by_key(|winner| winner.name != RECOMMENDED);

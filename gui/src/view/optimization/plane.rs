@@ -88,7 +88,7 @@ impl Plane {
         self.chosen = chosen.and_then(|point| at(&point.values));
     }
 
-    /// A campaign of an earlier release has no points to confirm, and no baseline on these seeds.
+    /// A search without a result has no points to confirm, and no baseline on these seeds.
     fn add_finalists(&mut self, search: &Search) {
         let finalists = &search.front;
         let dot = |row: usize| {

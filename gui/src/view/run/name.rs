@@ -2,7 +2,7 @@
 
 use hms_inputs::Inputs;
 use hms_inputs::parameters::parameters;
-use hms_lab::comparison::differing;
+use hms_lab::compare::paired::differing;
 use hms_stack::{Configuration, Value};
 
 use super::Origin;

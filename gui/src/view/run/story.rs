@@ -145,7 +145,7 @@ fn worst(chronicle: &Chronicle) -> Option<(&Episode, f64)> {
     if !is_affected(ObjectiveKind::ClientLoss) && !is_affected(ObjectiveKind::Degraded) {
         return None;
     }
-    // Older results know only the length of the outage.
+    // Without a time to restore service, there is only the length of the outage.
     let outages = chronicle
         .episodes
         .iter()

@@ -2,9 +2,9 @@
 //! front; read from the folder of the search, finished or not.
 
 mod columns;
-mod course;
 mod front;
 mod stored;
+mod turns;
 
 use std::path::{Path, PathBuf};
 
@@ -15,9 +15,9 @@ use hms_search::summary::Summary;
 use hms_stack::{Configuration, Value};
 
 pub use columns::{is_constraint, is_maximised, title};
-pub use course::{Course, Turn};
 pub use front::front;
 pub use stored::Winner;
+pub use turns::Turn;
 
 use super::form::stored_value;
 use columns::is_parameter;
@@ -45,16 +45,13 @@ pub struct Search {
     pub history: Columns,
     /// The finalists, measured on seeds that the search did not see; empty until it has ended.
     pub front: Columns,
-    /// The verdict on held-out seeds; none until the search has ended, or if it was made before
-    /// verdicts were kept.
+    /// The verdict on held-out seeds; none until the search has ended, and unless it is a campaign.
     pub summary: Option<Summary>,
     /// The configurations that were chosen, the winner first.
     pub winners: Vec<Winner>,
     /// The configuration from which candidates take everything that the search does not change;
     /// none if it is not known.
     pub base: Option<Configuration>,
-    /// Each objective over the generations.
-    pub courses: Vec<Course>,
     /// Where seeds were added or conditions changed.
     pub turns: Vec<Turn>,
 }
@@ -96,11 +93,9 @@ impl Search {
 
     /// Of these tables; everything that the search does not change is as in the default.
     pub fn of(folder: PathBuf, generations: Columns, history: Columns, front: Columns) -> Search {
-        let objectives = columns::objectives(&history);
-        let courses = course::courses(&history, &generations, &objectives);
-        let turns = course::turns(&history, &generations);
+        let turns = turns::turns(&history, &generations);
         let base = Some(Configuration::default());
-        Search { folder, generations, history, front, courses, turns, base, ..Search::default() }
+        Search { folder, generations, history, front, turns, base, ..Search::default() }
     }
 
     /// Whether the search has ended.

@@ -32,10 +32,12 @@ pub(super) fn run(
     let (options, _) = prepare(arguments, TimeLimit::new(&arguments.time))?;
     output::hint(introduction);
     let bar = CountBar::new("searches", searches, arguments.quiet);
-    let announce = |event| {
-        if let Event::Phase(SearchProgress { phase: Phase::Planned(cost), .. }) = event {
-            output::hint(&cost.text);
+    let announce = |event| match event {
+        Event::Phase(SearchProgress { phase: Phase::Planned(cost), .. }) => {
+            output::hint(&cost.text)
         }
+        Event::SetAside(path) => output::set_aside(&path),
+        _ => {}
     };
     let ranking =
         compare_algorithms(plan, &options, &announce, &|| bar.count(), &interrupt::is_requested)?;

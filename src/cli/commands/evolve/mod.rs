@@ -296,7 +296,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if let Some(launch) = Launch::read(&arguments.campaign).map_err(SearchError::from)? {
         return go_on(arguments, &launch);
     }
-    // `quickstart` names both. With any flag that earlier releases had for scenarios only, it is one.
+    // `quickstart` names both. With any of these flags, it is the scenario.
     let prefer_scenario = arguments.reject_flags_of_scenarios().is_err()
         || arguments.no_stress
         || arguments.warm_start.is_some()
@@ -334,32 +334,18 @@ fn go_on(arguments: &Arguments, launch: &Launch) -> Result<(), Failure> {
         "is for a new search, and a folder continues its own: name the scenario or the campaign";
     reject_flags(&[&flags[..], &arguments.flags_of_scenarios()].concat(), why)?;
 
-    // The search would come to its own winner again, in place of one that the user has picked.
     let folder = &arguments.campaign;
+    let has_work = arguments.fresh || arguments.pilot || arguments.analysis().is_some();
     let result = StoredResult::read(folder).map_err(SearchError::from)?;
-    if let Some(result) = result.filter(|_| !arguments.fresh && !arguments.pilot) {
-        let findings = &result.findings;
-        if !arguments.analyze && !arguments.baselines {
-            if arguments.json {
-                return print_stored_answer(folder);
-            }
-            let report = folder.join(REPORT);
-            return output::print(&format!(
-                "This search has ended. {}\nIts report is {}.\n",
-                result.verdict.conclusion,
-                report.display()
-            ));
+    if let Some(result) = result.filter(|_| !has_work) {
+        if arguments.json {
+            return print_stored_answer(folder);
         }
-        let chosen = findings.front.iter().find(|point| point.chosen);
-        if let Some(chosen) =
-            chosen.filter(|_| findings.front.len() > 1 || !findings.left_out.is_empty())
-        {
-            output::message(&format!(
-                "note: the search's own winner is analyzed, and becomes the result again. If you had picked \
-                 another, `--point {}` brings that point back.",
-                chosen.point
-            ));
-        }
+        return output::print(&format!(
+            "This search has ended. {}\nIts report is {}.\n",
+            result.verdict.conclusion,
+            folder.join(REPORT).display()
+        ));
     }
 
     let out = Some(arguments.campaign.clone());

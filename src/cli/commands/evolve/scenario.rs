@@ -176,6 +176,7 @@ fn search(
             bar.show(progress);
         }
         Event::TrialEnded => bar.count(),
+        Event::SetAside(path) => bar.suspend(|| output::set_aside(&path)),
     })?;
     Ok(outcome)
 }

@@ -7,6 +7,7 @@ use std::io::{self, BufWriter, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use hms_inputs::files::{FileError, Replacement};
 use hms_lab::export::{Options, System};
 use hms_lab::folders::{FolderKind, TableError};
 use hms_results::Table;
@@ -87,7 +88,7 @@ impl From<TableError> for Failure {
             TableError::Unknown { .. }
             | TableError::Unfinished { .. }
             | TableError::NotInRun { .. }
-            | TableError::Earlier { .. } => Failure::Invalid(error.to_string()),
+            | TableError::NotInSearch { .. } => Failure::Invalid(error.to_string()),
         }
     }
 }
@@ -170,23 +171,15 @@ pub(super) fn to_stdout<T>(
     }
 }
 
-/// Writes under a temporary name and renames, so that the file is complete or missing.
+/// Writes a file, completely or not at all.
 pub(super) fn to_file<T>(
     path: &Path,
-    write: impl FnOnce(&mut BufWriter<File>) -> Result<T, ExportError>,
+    write: impl FnOnce(&mut BufWriter<&File>) -> Result<T, ExportError>,
 ) -> Result<T, Failure> {
-    let mut name = path.as_os_str().to_owned();
-    name.push(format!(".partial-{}", std::process::id()));
-    let partial = PathBuf::from(name);
-    let failed =
-        |error: io::Error| Failure::Failed(format!("cannot write {}: {error}", path.display()));
-    let mut file = BufWriter::new(File::create(&partial).map_err(failed)?);
-    let written = write(&mut file)
-        .map_err(Failure::from)
-        .and_then(|rows| std::fs::rename(&partial, path).map(|()| rows).map_err(failed));
-    if written.is_err() {
-        // The first error is the one to report.
-        let _ = std::fs::remove_file(&partial);
-    }
-    written
+    let replacement = Replacement::begin(path)?;
+    let mut file = BufWriter::new(replacement.file());
+    let written = write(&mut file)?;
+    file.into_inner().map_err(|error| FileError::new("write", path)(error.into_error()))?;
+    replacement.finish()?;
+    Ok(written)
 }

@@ -10,7 +10,7 @@ use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, Table};
 use hms_inputs::shell::quoted;
 use hms_inputs::{Inputs, Paths};
-use hms_lab::comparison::{Better, Compared};
+use hms_lab::compare::paired::{Better, Compared};
 use hms_lab::presets::{self, Event, Ranking, Size, chosen, compared_in};
 use hms_machine::Seed;
 use hms_study::presets::{
@@ -72,7 +72,7 @@ pub(crate) struct Arguments {
     #[arg(value_name = "SCENARIO", required_unless_present = "scenarios", value_hint = clap::ValueHint::FilePath)]
     scenario: Option<PathBuf>,
     /// Compares success rates on several scenarios, given as files, built-in names or folders.
-    #[arg(long, alias = "worlds", value_name = "PATH", num_args = 1.., conflicts_with_all = ["scenario", "objective", "csv"], value_hint = clap::ValueHint::AnyPath)]
+    #[arg(long, value_name = "PATH", num_args = 1.., conflicts_with_all = ["scenario", "objective", "csv"], value_hint = clap::ValueHint::AnyPath)]
     scenarios: Vec<PathBuf>,
     /// Folder of stack files; default: experiments/stacks above the scenario, or else the built-in
     /// ones.

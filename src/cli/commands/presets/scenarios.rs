@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, Table};
+use hms_evolve::proof::Estimate;
 use hms_inputs::{Inputs, Paths};
 use hms_lab::presets::scenarios::{self, Matrix, files_in, success_rate};
 use hms_lab::presets::{Error, Size, chosen};
@@ -14,7 +15,6 @@ use hms_machine::format::decimals_for;
 use hms_results::markdown::{code, plain};
 use hms_study::presets::scenarios::{Rule, ScenarioRanking, StackResult, TOLERANCE};
 use hms_study::presets::{OFF, load_files};
-use hms_study::statistics::Estimate;
 use hms_study::verdict::TargetStatus;
 use hms_trial::{Definition, Detail, ObjectiveKind};
 

@@ -1,6 +1,7 @@
 //! Maximum-likelihood estimates that have no closed form.
 
 use hms_machine::distributions::special::{digamma, trigamma};
+use hms_machine::statistics::average;
 
 use super::family::Model;
 
@@ -50,7 +51,7 @@ pub(super) fn weibull(positive: &[f64], moments: &Moments) -> Model {
     // The logarithm of a Weibull variable has the standard deviation π / (√6 shape).
     let guess = std::f64::consts::PI / (libm::sqrt(6.0) * moments.log_deviation);
     let shape = increasing_root(guess, score);
-    let power_mean = logs.iter().map(|log| libm::exp(shape * log)).sum::<f64>() / logs.len() as f64;
+    let power_mean = average(logs.iter().map(|log| libm::exp(shape * log)));
     let scale = libm::exp(moments.log_mean + libm::log(power_mean) / shape);
     Model::Weibull { shape, scale }
 }

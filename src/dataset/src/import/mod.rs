@@ -223,7 +223,7 @@ impl Format {
     /// The format whose columns one of the first lines of `text` names; `None` for formats without
     /// a header.
     pub fn recognise(text: &str) -> Option<Format> {
-        let lines = text.trim_start_matches('\u{feff}').lines().take(HEADER_WITHIN);
+        let lines = text.lines().take(HEADER_WITHIN);
         let mut headers =
             lines.flat_map(|line| DELIMITERS.map(|delimiter| line.split(char::from(delimiter))));
         headers.find_map(|header| {

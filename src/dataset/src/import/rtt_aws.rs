@@ -23,6 +23,9 @@ pub(super) fn import(text: &str) -> Result<RttMatrix, DatasetError> {
     let mut last = 1;
     table::read(text, &SHAPE, |row| {
         last = row.line;
+        if let Some(empty) = [1, 2].into_iter().find(|place| row.text(*place).is_empty()) {
+            return Err(row.error(empty, "the name of a region", "remove a row of totals"));
+        }
         let pair = (names.index(row.text(1)), names.index(row.text(2)));
         let time =
             |index| Ok::<_, DatasetError>(Duration::from_nanos(row.nanos(index, Unit::Millis)?));

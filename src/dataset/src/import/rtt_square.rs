@@ -21,7 +21,6 @@ pub(super) const PLANETLAB: Square = Square { unit: Unit::Millis };
 pub(super) const SEATTLE: Square = Square { unit: Unit::Seconds };
 
 pub(super) fn import(text: &str, square: &Square) -> Result<RttMatrix, DatasetError> {
-    let text = text.trim_start_matches('\u{feff}');
     let delimiter =
         ['\t', ';', ','].into_iter().find(|delimiter| text.contains(*delimiter)).unwrap_or('\t');
     let notation = Notation::of(delimiter as u8);

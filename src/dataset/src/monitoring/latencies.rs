@@ -68,7 +68,7 @@ pub fn round_trip_times(text: &str, unit: Option<TimeUnit>) -> Result<RttMatrix,
     let places: Vec<String> = places.into_iter().collect();
     keep_round_trips(&mut measured, &places);
     // The page of an exporter also describes the exporter itself.
-    let is_page = prometheus::is_exposition(text.trim_start_matches('\u{feff}'));
+    let is_page = prometheus::is_exposition(text);
     let metrics: BTreeSet<&String> = measured.iter().map(|(series, _)| &series.name).collect();
     let is_needed = |series: &Series| {
         !series.is_empty() && (!is_page || metrics.is_empty() || metrics.contains(&series.name))

@@ -158,7 +158,6 @@ impl Series {
 
 /// The content of an export; `None` if the text is none.
 fn read(text: &str) -> Option<Result<Export, DatasetError>> {
-    let text = text.trim_start_matches('\u{feff}');
     let export = prometheus::read(text).or_else(|| grafana::read(text))?;
     Some(export.and_then(|export| {
         if export.series.iter().all(Series::is_empty) { Err(no_values()) } else { Ok(export) }

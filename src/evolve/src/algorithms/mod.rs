@@ -18,7 +18,6 @@ mod differential;
 mod displacement;
 mod dynamic;
 mod evolution;
-pub mod guided;
 mod islands;
 #[cfg(test)]
 mod lineage;
@@ -39,7 +38,6 @@ pub use decomposition::{Decomposition, Scalarization};
 pub use differential::SuccessHistory;
 pub use dynamic::{ChangeDetector, Dynamic, Response};
 pub use evolution::{Evolution, Pacing, Settings};
-pub use guided::{Guide, Guided};
 pub use islands::{Archipelago, Migration, Topology};
 pub use mixing::{OptimalMixing, Remedies};
 pub use portfolio::Portfolio;

@@ -188,38 +188,3 @@ pub fn sms_emoa<S: Reals>(space: S, settings: Settings, seed: Seed) -> SmsEmoa<S
         seed,
     )
 }
-
-/// The former name of [`Nsga2`].
-#[deprecated(note = "renamed to `Nsga2`")]
-pub type NsgaTwo<S> = Nsga2<S>;
-
-/// The former name of [`Nsga3`].
-#[deprecated(note = "renamed to `Nsga3`")]
-pub type NsgaThree<S> = Nsga3<S>;
-
-/// The former name of [`Spea2`].
-#[deprecated(note = "renamed to `Spea2`")]
-pub type SpeaTwo<S> = Spea2<S>;
-
-/// The former name of [`nsga2`].
-#[deprecated(note = "renamed to `nsga2`")]
-pub fn nsga_two<S: Reals>(space: S, settings: Settings, seed: Seed) -> Nsga2<S> {
-    nsga2(space, settings, seed)
-}
-
-/// The former name of [`nsga3`].
-#[deprecated(note = "renamed to `nsga3`")]
-pub fn nsga_three<S: Reals>(
-    space: S,
-    divisions: usize,
-    settings: Settings,
-    seed: Seed,
-) -> Nsga3<S> {
-    nsga3(space, divisions, settings, seed)
-}
-
-/// The former name of [`spea2`].
-#[deprecated(note = "renamed to `spea2`")]
-pub fn spea_two<S: Reals>(space: S, settings: Settings, seed: Seed) -> Spea2<S> {
-    spea2(space, settings, seed)
-}

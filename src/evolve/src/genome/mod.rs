@@ -30,6 +30,8 @@ pub use tree::Trees;
 
 use std::fmt::Debug;
 
+use hms_machine::statistics::average;
+
 use crate::random::Rng;
 
 /// A set of genomes.
@@ -97,9 +99,7 @@ pub(crate) fn drift_within(
     if before.is_empty() || after.is_empty() {
         return;
     }
-    let mean = |points: &[Vec<f64>], place: usize| {
-        points.iter().map(|point| point[place]).sum::<f64>() / points.len() as f64
-    };
+    let mean = |points: &[Vec<f64>], place: usize| average(points.iter().map(|point| point[place]));
     for (place, value) in genome.iter_mut().enumerate() {
         let moved = *value + mean(after, place) - mean(before, place);
         *value = moved.clamp(space.low()[place], space.high()[place]);

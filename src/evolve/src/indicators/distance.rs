@@ -4,6 +4,7 @@
 //! Fronts are rows of `width` objectives, one after the other. Sums run in the order of the rows.
 
 use hms_machine::sort::SharedSort;
+use hms_machine::statistics::average;
 
 fn distance(a: &[f64], b: &[f64]) -> f64 {
     a.iter().zip(b).map(|(x, y)| (x - y) * (x - y)).sum::<f64>().sqrt()
@@ -83,7 +84,7 @@ pub fn spacing(front: &[f64], width: usize) -> f64 {
         least
     };
     let distances: Vec<f64> = (0..points.len()).map(nearest).collect();
-    let mean = distances.iter().sum::<f64>() / distances.len() as f64;
+    let mean = average(distances.iter());
     let squares: f64 = distances.iter().map(|distance| (distance - mean) * (distance - mean)).sum();
     (squares / (distances.len() - 1) as f64).sqrt()
 }

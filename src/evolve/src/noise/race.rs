@@ -11,6 +11,7 @@
 //! divided among the candidates.
 
 use hms_machine::sort::SharedSort;
+use hms_machine::statistics::average;
 use serde::{Deserialize, Serialize};
 
 use crate::proof::paired::t_above;
@@ -196,11 +197,7 @@ impl Race {
     /// Mean result of a candidate over the seeds that it has met; infinite before the first.
     pub fn mean(&self, candidate: usize) -> f64 {
         let results = &self.results[candidate];
-        if results.is_empty() {
-            f64::INFINITY
-        } else {
-            results.iter().sum::<f64>() / results.len() as f64
-        }
+        if results.is_empty() { f64::INFINITY } else { average(results.iter()) }
     }
 
     /// Results of a candidate, by seed.

@@ -1,6 +1,7 @@
 //! A noisy simulation as a problem: the same seeds for every candidate, and no run twice.
 
 use hms_machine::Seed;
+use hms_machine::statistics::average;
 use serde::{Deserialize, Serialize};
 
 use super::objective::{Aggregate, ChanceConstraint};
@@ -94,7 +95,7 @@ impl<R: Role> Replicator<R> {
                 Some(part) => *part,
                 None => f64::NAN,
             };
-            answer.violations.push(runs.iter().map(part).sum::<f64>() / runs.len() as f64);
+            answer.violations.push(average(runs.iter().map(part)));
         }
         answer.violations.extend(
             self.question.chances.iter().map(|&(number, chance)| chance.violation(&column(number))),

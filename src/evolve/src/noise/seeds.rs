@@ -38,15 +38,6 @@ pub struct Validation;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HeldOutRole;
 
-/// The former name of [`HeldOutRole`].
-#[deprecated(note = "renamed to `HeldOutRole`")]
-pub type Verdict = HeldOutRole;
-
-/// The former name of [`HeldOutRole`], as a value.
-#[deprecated(note = "renamed to `HeldOutRole`")]
-#[expect(non_upper_case_globals, reason = "it stands for a unit struct")]
-pub const Verdict: HeldOutRole = HeldOutRole;
-
 impl Role for Search {
     const NAME: &'static str = "evolve/search";
 }

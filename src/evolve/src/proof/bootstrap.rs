@@ -4,6 +4,7 @@
 //! 82 (1987). Rows are drawn with replacement, *whole* rows: for paired samples a row is one seed
 //! with the results of both candidates, so the pairing survives.
 
+use hms_machine::statistics::average;
 use serde::{Deserialize, Serialize};
 
 use super::normal;
@@ -108,7 +109,7 @@ impl Bootstrap {
     pub fn mean(self, differences: &[f64], rng: &mut Rng) -> Option<Interval> {
         self.interval(
             differences.len(),
-            |rows| rows.iter().map(|&row| differences[row]).sum::<f64>() / rows.len() as f64,
+            |rows| average(rows.iter().map(|&row| differences[row])),
             rng,
         )
     }

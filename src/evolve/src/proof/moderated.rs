@@ -12,6 +12,7 @@
 //! (§4). Where earlier variances have nothing in common, the distribution has few degrees of
 //! freedom, and little changes.
 
+use hms_machine::statistics::mean_and_variance;
 use serde::{Deserialize, Serialize};
 
 use super::student;
@@ -42,16 +43,12 @@ pub struct VarianceDistribution {
     pub variance: f64,
 }
 
-/// The former name of [`VarianceDistribution`].
-#[deprecated(note = "renamed to `VarianceDistribution`")]
-pub type Law = VarianceDistribution;
-
 impl Spread {
     /// Records the differences of a comparison: at least two that are not all equal; others say
     /// nothing about spread.
     pub fn learn(&mut self, differences: &[f64]) {
         let freedom = differences.len() as f64 - 1.0;
-        let (_, variance) = moments(differences);
+        let (_, variance) = mean_and_variance(differences);
         if freedom < 1.0 || !(variance > 0.0 && variance.is_finite()) {
             return;
         }
@@ -60,12 +57,6 @@ impl Spread {
         self.sum += logarithm;
         self.squares += logarithm * logarithm;
         self.noise += trigamma(0.5 * freedom);
-    }
-
-    /// The former name of [`Spread::distribution`].
-    #[deprecated(note = "renamed to `distribution`")]
-    pub fn law(&self) -> VarianceDistribution {
-        self.distribution()
     }
 
     /// The distribution that the comparisons so far suggest (Smyth 2004, §6.2).
@@ -91,7 +82,7 @@ impl Spread {
 impl VarianceDistribution {
     /// One-sided p-value that the mean of these differences is above 0.
     pub fn above(self, differences: &[f64]) -> f64 {
-        let (mean, own) = moments(differences);
+        let (mean, own) = mean_and_variance(differences);
         let freedom = (differences.len() as f64 - 1.0).max(0.0);
         let total = freedom + self.freedom;
         if mean == 0.0 || mean.is_nan() || total == 0.0 {
@@ -100,14 +91,6 @@ impl VarianceDistribution {
         let variance = (freedom * own + self.freedom * self.variance) / total;
         student::survival(mean / (variance / differences.len() as f64).sqrt(), total)
     }
-}
-
-/// Mean and variance; the variance of fewer than two is 0.
-fn moments(values: &[f64]) -> (f64, f64) {
-    let n = values.len() as f64;
-    let mean = values.iter().sum::<f64>() / n;
-    let squares: f64 = values.iter().map(|value| (value - mean) * (value - mean)).sum();
-    (mean, if n > 1.0 { squares / (n - 1.0) } else { 0.0 })
 }
 
 /// Derivative of the logarithm of the gamma function above 0 (Abramowitz and Stegun 1964, 6.3.5 and
@@ -229,14 +212,5 @@ mod tests {
         let mut spread = Spread::default();
         (0..20).for_each(|_| spread.learn(&[2.0, 2.0]));
         assert_eq!(spread, Spread::default(), "equal differences say nothing about spread");
-    }
-
-    #[test]
-    #[expect(deprecated, reason = "the former names keep working")]
-    fn the_former_names_give_the_same() {
-        let mut spread = Spread::default();
-        (0..COMPARISONS_MIN).for_each(|at| spread.learn(&[0.0, 1.0 + at as f64]));
-        let found: Law = spread.law();
-        assert_eq!(found, spread.distribution());
     }
 }

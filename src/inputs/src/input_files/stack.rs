@@ -10,7 +10,6 @@ use hms_trial::{SCRIPT_ENDING, StackError, StackFiles, StackText, settings};
 
 use super::{InputError, read, read_any};
 use crate::built_in::FILES;
-use crate::moved::present_path;
 
 /// Where the built-in stacks stand among the built-in files.
 const BUILT_IN_FOLDER: &str = "experiments/stacks/";
@@ -36,7 +35,7 @@ impl StackSource {
     pub fn named(folder: &Path, name: &str) -> Result<StackSource, Box<Problem>> {
         let path = folder.join(name);
         if is_path(name) {
-            return Ok(StackSource::File(present_path(&path)));
+            return Ok(StackSource::File(path));
         }
         // A built-in name comes first, because `nginx` or `envoy` may well be a program in that
         // folder.

@@ -309,8 +309,7 @@ pub fn mentions_key(text: &str, key: &str) -> bool {
         let is_quote = |letter| matches!(letter, '"' | '\'');
         let before = text[..start].trim_end_matches(is_quote).trim_end_matches([' ', '\t']);
         let after = text[start + key.len()..].trim_start_matches(is_quote);
-        let starts_entry =
-            before.is_empty() || before.ends_with(['\n', '\r', '{', ',', '-', '\u{feff}']);
+        let starts_entry = before.is_empty() || before.ends_with(['\n', '\r', '{', ',', '-']);
         starts_entry && after.trim_start_matches(' ').starts_with(':')
     })
 }

@@ -38,8 +38,7 @@ pub(super) fn parse(source: &Source) -> Result<Document, BadInput> {
             fix: "save it as UTF-8 text".to_owned(),
         });
     }
-    let body = source.text.trim_start_matches('\u{feff}');
-    let mut body = join_surrogates(body);
+    let mut body = join_surrogates(&source.text);
     if is_masked(source) {
         body = Cow::Owned(unprintable::mask(&body));
     }
@@ -58,7 +57,7 @@ pub(super) fn parse(source: &Source) -> Result<Document, BadInput> {
 }
 
 fn is_json(text: &str) -> bool {
-    text.trim_start_matches('\u{feff}').trim_start().starts_with(['{', '['])
+    text.trim_start().starts_with(['{', '['])
 }
 
 /// Whether it has characters that only JSON allows.
@@ -78,7 +77,7 @@ fn pad_lines(text: &mut String) -> Option<SortedSet<usize>> {
     let mut padded = SortedSet::new();
     let mut work = 0;
     while let Some(error) = Parser::new_from_str(text).find_map(Result::err) {
-        let mut offsets = Offsets::new(text, 0);
+        let mut offsets = Offsets::new(text);
         let line = error.marker().line();
         let lines = if error.info().ends_with("quoted scalar") {
             let rest = &text[offsets.of(*error.marker())..];
@@ -109,10 +108,9 @@ fn pad_lines(text: &mut String) -> Option<SortedSet<usize>> {
 
 /// `body` is the text of the source as the parser takes it.
 fn build(source: &Source, body: &str, padded: SortedSet<usize>) -> Result<Document, BadInput> {
-    let start = source.text.len() - source.text.trim_start_matches('\u{feff}').len();
     let mut builder = Builder {
         text: &source.text,
-        offsets: Offsets { padded, ..Offsets::new(&source.text, start) },
+        offsets: Offsets { padded, ..Offsets::new(&source.text) },
         document: Document { source: source.clone(), is_new: false, ..Document::new("") },
         open: Vec::new(),
         anchors: SortedMap::new(),
@@ -182,11 +180,11 @@ struct Offsets<'a> {
 }
 
 impl<'a> Offsets<'a> {
-    fn new(text: &'a str, start: usize) -> Offsets<'a> {
+    fn new(text: &'a str) -> Offsets<'a> {
         let ends_line = |offset: &usize| !text[*offset..].starts_with("\r\n");
         let breaks = text.match_indices(['\n', '\r']).map(|found| found.0).filter(ends_line);
-        let line_starts = [start].into_iter().chain(breaks.map(|offset| offset + 1)).collect();
-        Offsets { text, line_starts, padded: SortedSet::new(), line: 1, column: 0, offset: start }
+        let line_starts = [0].into_iter().chain(breaks.map(|offset| offset + 1)).collect();
+        Offsets { text, line_starts, padded: SortedSet::new(), line: 1, column: 0, offset: 0 }
     }
 
     fn line_start(&self, line: usize) -> usize {

@@ -35,7 +35,7 @@ pub(super) fn rewrite(document: &Document) -> String {
 }
 
 fn layout_of(document: &Document) -> Layout<'_> {
-    let text = document.source.text.trim_start_matches('\u{feff}');
+    let text = &document.source.text;
     let is_crlf = text.split_once('\n').is_some_and(|(line, _)| line.ends_with('\r'));
     let is_json = if document.is_new {
         document.name().ends_with(".json")
@@ -364,8 +364,7 @@ impl<'a> Writer<'a> {
     }
 
     fn line_start(&self, offset: usize) -> usize {
-        let start = self.text[..offset].rfind(['\n', '\r']).map_or(0, |end| end + 1);
-        offset - self.text[start..offset].trim_start_matches('\u{feff}').len()
+        self.text[..offset].rfind(['\n', '\r']).map_or(0, |end| end + 1)
     }
 
     fn line_end(&self, offset: usize) -> usize {

@@ -27,7 +27,7 @@ fn remove(text: &str, path: &str) -> String {
 
 #[test]
 fn values_have_their_bytes_and_lines_after_any_characters() {
-    let text = "\u{feff}# größe\r\nä: {ö: 'it''s' , b: [1]} # ü\r\n---\r\n---\r\nc:\r\n  d: 2\r\n";
+    let text = "# größe\r\nä: {ö: 'it''s' , b: [1]} # ü\r\n---\r\n---\r\nc:\r\n  d: 2\r\n";
     let document = parse(text).unwrap();
     let roots: Vec<Node<'_>> = document.roots().collect();
     assert_eq!(&text[roots[0].at(&["ä", "ö"]).unwrap().span()], "'it''s'");

@@ -44,6 +44,7 @@ use hms_machine::Duration;
 use hms_machine::protocol::{ErrorStatus, Protocol, Wire, operation_of};
 use hms_machine::sort::SharedSort;
 use hms_machine::sorted::{SortedMap, SortedSet};
+use hms_machine::statistics::average;
 
 pub(crate) use self::concurrency::Concurrency;
 pub(crate) use self::evidence::Access;
@@ -388,6 +389,6 @@ fn window(entries: &[Visit]) -> Option<Duration> {
     let longest = periods::longest_pause(&mut pauses);
     pauses.retain(|pause| *pause <= longest);
     pauses.sort_by(f64::total_cmp);
-    let mean = pauses.iter().sum::<f64>() / pauses.len() as f64;
+    let mean = average(pauses.iter());
     (mean >= 1.0).then(|| Duration::from_nanos_f64(mean * entries.len() as f64))
 }

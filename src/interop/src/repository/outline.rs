@@ -169,8 +169,8 @@ impl Outline {
             return;
         }
         for (key, value) in object.get("data").into_iter().flat_map(Node::entries) {
-            let text = value.as_str().unwrap_or("").to_owned();
-            self.embedded.extend(settings::system_of(&Source { name: key.to_owned(), text }));
+            let file = Source::embedded(key.to_owned(), value.as_str().unwrap_or(""));
+            self.embedded.extend(settings::system_of(&file));
         }
         if kind == "Service" {
             members.services.insert(name.to_owned());

@@ -54,9 +54,9 @@ pub(super) fn refuse_template(source: &Source, line: usize, offset: usize) -> Re
     Ok(())
 }
 
-/// The lines of a text without byte-order mark, indentation and lines of comments.
+/// The lines of a text without indentation and lines of comments.
 pub(super) fn code_lines(text: &str) -> impl Iterator<Item = &str> {
-    let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
+    let lines = text.lines().map(str::trim);
     lines.filter(|line| !line.is_empty() && !line.starts_with('#'))
 }
 

@@ -8,7 +8,7 @@ use super::kubernetes::{self, Manifests, cluster};
 use super::{System, SystemSettings, names, system_of};
 use crate::document::Node;
 use crate::error::BadInput;
-use crate::secrets::{is_secret_name, redact};
+use crate::secrets::{is_command_or_variable, is_secret_name, redact};
 use crate::source::{Place, Source};
 
 /// Readers look into these for names and protocols, and do not model what else they do.
@@ -103,6 +103,7 @@ struct Context {
     is_modelled: bool,
     is_secret: bool,
     is_private: bool,
+    is_in_command: bool,
     author: Author,
 }
 
@@ -121,6 +122,8 @@ pub struct Field {
     pub is_modelled: bool,
     /// Whether a cluster may have a credential here that no file shows and no name betrays.
     pub is_private: bool,
+    /// Whether it is the value of a variable, or a part of a command or of its arguments.
+    pub is_in_command: bool,
     /// Who decides its value.
     pub author: Author,
     /// One spelling of a value that a cluster may print in another, as `500m` for `0.5`.
@@ -195,7 +198,7 @@ impl Object {
     }
 
     fn add(&mut self, node: Node<'_>, path: &str, context: Context) {
-        let Context { is_modelled, is_secret, is_private, author } = context;
+        let Context { is_modelled, is_secret, is_private, is_in_command, author } = context;
         if SKIPPED.contains(&path) {
             return;
         }
@@ -211,6 +214,13 @@ impl Object {
                 || PUBLIC.iter().any(|end| path.ends_with(end))
                 || path.contains("elector")
                 || (path.contains(".labels.") && !is_secret);
+            // A container may be called `elector`, and a label `env`.
+            let is_label =
+                ["labels.", "Labels.", "elector."].iter().any(|part| path.contains(part));
+            let is_reference =
+                path.ends_with("].name") || path.contains("From.") || path.contains("From[");
+            let is_in_command =
+                is_in_command && !is_modelled && !is_reference && (!is_label || is_private);
             let public = match (is_name, is_secret) {
                 (true, _) => value.clone(),
                 (false, true) => String::new(),
@@ -225,6 +235,7 @@ impl Object {
                 is_modelled,
                 // A block that is taken as a whole may have variables in it.
                 is_private: is_private || (!is_leaf && canonical.is_none()),
+                is_in_command: is_in_command || (!is_leaf && canonical.is_none()),
                 author,
                 canonical,
             });
@@ -241,7 +252,9 @@ impl Object {
             let path = format!("{path}{dot}{key:.PATH_LENGTH_MAX$}");
             let author = author.max(author_of(&path, value, node, is_private));
             let is_private = is_private || PRIVATE.contains(&key);
-            self.add(value, &path, Context { is_modelled, is_secret, is_private, author });
+            let is_in_command = is_in_command || is_command_or_variable(key);
+            let context = Context { is_modelled, is_secret, is_private, is_in_command, author };
+            self.add(value, &path, context);
         }
         let has_names = NAMED.iter().any(|list| path.ends_with(list));
         let mut follows_flag = false;

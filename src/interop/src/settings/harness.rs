@@ -68,13 +68,13 @@ pub(super) fn assert_rejected(name: &str, examples: &[(&str, usize, &str)]) {
 }
 
 /// Asserts that no part of a file that is cut off anywhere makes the reader panic or quote the word
-/// `secret`, and that a byte-order mark and CRLF change nothing.
+/// `secret`, and that CRLF changes nothing.
 pub(super) fn assert_robust(file: &Source) {
     for (end, _) in file.text.char_indices() {
         let read = super::read(&[source(&file.name, &file.text[..end])]);
         assert!(!format!("{read:?}").contains("secret"), "{read:?}");
     }
-    let windows = format!("\u{feff}{}", file.text.replace('\n', "\r\n"));
+    let windows = file.text.replace('\n', "\r\n");
     assert_eq!(import(&[source(&file.name, &windows)]), import(std::slice::from_ref(file)));
 }
 

@@ -39,8 +39,6 @@ pub const HEAD_BYTES: usize = 64 << 10;
 /// Most bytes of one span, or between two. It bounds the memory that a damaged file can claim.
 pub const SPAN_BYTES_MAX: usize = 8 << 20;
 
-const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
-
 /// A format of traces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
@@ -89,7 +87,6 @@ pub fn recognize(file: &str, head: &[u8]) -> Option<Format> {
     if let Some(framing) = protobuf::recognize(head) {
         return Some(Format::OtlpProtobuf(framing));
     }
-    let head = head.trim_prefix(BYTE_ORDER_MARK);
     let text = String::from_utf8_lossy(head);
     let text = text.trim_start();
     if !text.starts_with(['{', '[']) {
@@ -121,8 +118,7 @@ fn read_stream(file: &str, input: &mut dyn Read, spans: &mut Spans) -> Result<Fo
         let fix = "give OTLP (JSON or protobuf), Jaeger JSON, Zipkin v2 JSON, or a table of spans";
         return Err(Flaw::new("the file has no traces in a known format", fix).at(file, None));
     };
-    let head = head.trim_prefix(BYTE_ORDER_MARK);
-    let mut whole = head.chain(input);
+    let mut whole = head.as_slice().chain(input);
     let pending = Cell::new(0);
     let input =
         BufReader::with_capacity(HEAD_BYTES, Bounded { inner: &mut whole, pending: &pending });
@@ -132,7 +128,7 @@ fn read_stream(file: &str, input: &mut dyn Read, spans: &mut Spans) -> Result<Fo
         Format::Jaeger => json::read(file, input, json::Level::Jaeger, &pending, spans),
         Format::Zipkin => json::read(file, input, json::Level::ZipkinSpan, &pending, spans),
         Format::OtlpProtobuf(framing) => protobuf::read(file, input, framing, &pending, spans),
-        Format::Csv { .. } => table::read_csv(file, head, input, &pending, spans),
+        Format::Csv { .. } => table::read_csv(file, &head, input, &pending, spans),
     }?;
     if spans.seen() == before {
         let fix = "export a period with requests, or leave the file out";

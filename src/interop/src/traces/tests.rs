@@ -32,7 +32,7 @@ const ZIPKIN: &str = r#"[[{"traceId":"a","id":"1","name":"GET /","kind":"SERVER"
 {"traceId":"a","id":"2","parentId":"1","name":"read","kind":"SERVER","timestamp":1700000000001000,
 "duration":2000,"localEndpoint":{"serviceName":"db"},"tags":{"error":""}}]]"#;
 
-const CSV: &str = "\u{feff}Timestamp;TraceId;SpanId;ParentSpanId;SpanName;\
+const CSV: &str = "Timestamp;TraceId;SpanId;ParentSpanId;SpanName;\
 SpanKind;ServiceName;Duration;StatusCode\r
 2023-11-14 22:13:20;a;1;;GET /;Server;web;9000000;Unset\r
 2023-11-14T23:13:20.001+01:00;a;2;1;read;Server;db;2000000;Error\r\n";
@@ -203,10 +203,9 @@ fn rows_of_another_container_name_their_service_by_its_pod() {
 
 #[test]
 fn a_title_may_stand_above_the_header_and_counts_in_line_numbers() {
-    let table = CSV.trim_start_matches('\u{feff}');
-    for title in ["sep=;\r\n", "\u{feff}Spans of \"shop;;\r\n\r\n", "\r\n# one\r\n# two\r\n"] {
+    for title in ["sep=;\r\n", "Spans of \"shop;;\r\n\r\n", "\r\n# one\r\n# two\r\n"] {
         for ending in ["\r\n", "\n"] {
-            let file = format!("{title}{table}").replace("\r\n", ending);
+            let file = format!("{title}{CSV}").replace("\r\n", ending);
             let mut spans = Spans::default();
             read("t.csv", file.as_bytes(), &mut spans).unwrap();
             assert_eq!(spans.list.len(), 2, "{file}");

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
+use hms_machine::statistics::average;
+
 use crate::model::quantile;
 
 /// The ms before its time over which a value is taken to be a mean, as of `rate(…[5m])`.
@@ -51,7 +53,7 @@ impl Curve {
     }
 
     pub(super) fn mean(&self) -> f64 {
-        self.points.values().sum::<f64>() / self.points.len() as f64
+        average(self.points.values())
     }
 
     /// By how much the means of two curves differ at the times that both have; 0 without any.
@@ -91,6 +93,6 @@ impl Curve {
                 values.extend(self.nearest(end, self.step.max(NEAR)));
             }
         }
-        (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64)
+        (!values.is_empty()).then(|| average(values.iter()))
     }
 }

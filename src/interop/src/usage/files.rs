@@ -27,7 +27,7 @@ const TITLE_LINES_MAX: usize = 10;
 
 /// Whether a file is a response of Prometheus' API or a table over time, even a broken one.
 pub fn recognize(source: &Source) -> bool {
-    let text = source.text.trim_start_matches('\u{feff}').trim_start();
+    let text = source.text.trim_start();
     if text.starts_with(['{', '[']) {
         let head = String::from_iter(
             text.chars().filter(|character| !character.is_whitespace()).take(200),

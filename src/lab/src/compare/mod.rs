@@ -1,25 +1,26 @@
-//! Compares two stacks on a scenario ([`run`]), or two sides that have run already ([`sides`]).
-//! The pairing and the tests are those of [`comparison`].
+//! Compares stacks on the same seeds: two on a scenario ([`run`]), two sides that have run already
+//! ([`sides`]), or any number with the default ([`presets`]). All begin their runs in the same way,
+//! and use the same [`paired`] tests.
 
+pub mod paired;
+pub mod presets;
 mod report;
+mod runs;
 
 use hms_inputs::{InputError, Inputs};
 use hms_machine::Seed;
 use hms_study::noticed::Noticed;
 use hms_study::objectives::{among, figure};
 use hms_study::outcomes::Setback;
-use hms_study::presets::{self, JUDGED, Preset};
-use hms_study::trials::Step;
+use hms_study::presets::{JUDGED, Preset, check};
 use hms_trial::{DEFINITIONS, Figure, ObjectiveKind};
 use serde_json::Value;
 
+use self::paired::{Better, Compared, Comparison, Side};
 use crate::Stop;
-use crate::comparison::{self, Better, Compared, Comparison, Side};
-use crate::cost::{self, Expensive, TooLarge};
+use crate::cost::TooLarge;
 
-/// Objectives that the JSON adds to the default ones: they were part of it before the error rate
-/// was, and scripts read them.
-const LEGACY: [ObjectiveKind; 2] = [ObjectiveKind::Availability, ObjectiveKind::FalsePositives];
+pub use self::runs::{Event, Size};
 
 /// The time to restore service, and the share of faults for which it is censored.
 const RESTORE: [ObjectiveKind; 2] = [ObjectiveKind::RestoreMean, ObjectiveKind::RestoreCensored];
@@ -89,19 +90,6 @@ pub struct Options {
     pub jobs: usize,
 }
 
-/// The progress of the runs, reported from any thread.
-#[derive(Clone, Copy, Debug)]
-pub enum Event {
-    /// Both stacks are valid for the scenario.
-    StacksChecked,
-    /// The runs will take long or need much memory.
-    Expensive(Expensive),
-    /// This many more nanoseconds have been simulated.
-    Advanced(u64),
-    /// A run has ended.
-    RunEnded,
-}
-
 /// Two sides, and how they compare.
 #[derive(Debug)]
 pub struct Outcome {
@@ -130,12 +118,7 @@ pub struct Outcome {
 impl Outcome {
     /// The object of `hms compare --json`.
     pub fn to_json(&self) -> Value {
-        let legacy = if self.has_default_objectives {
-            compare_separately(&self.first, &self.second, &LEGACY)
-        } else {
-            Vec::new()
-        };
-        report::to_json(self, &legacy)
+        report::to_json(self)
     }
 
     /// The mean times to restore service of both sides, if they are among what is compared.
@@ -155,7 +138,7 @@ impl Outcome {
             return names;
         }
 
-        let is_higher = |kinds: &[_]| comparison::is_higher(&self.first, &self.second, kinds);
+        let is_higher = |kinds: &[_]| paired::is_higher(&self.first, &self.second, kinds);
         if is_higher(&[ObjectiveKind::AsyncLoss]) {
             names.push(ObjectiveKind::AsyncLoss.name());
         }
@@ -228,26 +211,16 @@ pub fn run(
     progress: &(dyn Fn(Event) + Sync),
     stop: Stop<'_>,
 ) -> Result<Outcome, Error> {
-    presets::check(stacks, inputs.stated_scenario())?;
+    check(stacks, inputs.stated_scenario())?;
     let further = stacks.iter().flat_map(|one| Figure::further(inputs.scenario(), &one.stack));
     options.objectives.figures(&further.collect::<Vec<_>>())?;
-    progress(Event::StacksChecked);
 
     let seeds: Vec<Seed> = (0..u64::from(options.seeds))
         .map(|offset| Seed(inputs.seed().0.wrapping_add(offset)))
         .collect();
-    let largest = cost::with_largest_preset(inputs, stacks);
-    if let Some(expensive) = cost::check([&largest], 2 * seeds.len(), options.jobs)? {
-        progress(Event::Expensive(expensive));
-    }
-    let watch = |step: Step| {
-        progress(match step {
-            Step::Advanced(nanos) => Event::Advanced(nanos),
-            Step::Ended => Event::RunEnded,
-        });
-        !stop()
-    };
-    let measured = comparison::measure(inputs, stacks, &seeds, options.jobs, &watch);
+    runs::announce(std::slice::from_ref(inputs), stacks, seeds.len(), options.jobs, progress)?;
+    let watch = runs::watch(progress, stop);
+    let measured = paired::measure(inputs, stacks, &seeds, options.jobs, &watch);
     let ([first, second], setbacks) =
         measured.map_err(Error::Threads)?.ok_or(Error::Interrupted)?;
     Ok(Outcome { setbacks: Some(setbacks), ..sides(first, second, &options.objectives)? })
@@ -271,7 +244,7 @@ pub fn sides(first: Side, second: Side, objectives: &Objectives) -> Result<Outco
         definitions.push(writes.into());
     }
 
-    let Some(comparison) = comparison::compare(&first, &second, &definitions) else {
+    let Some(comparison) = paired::compare(&first, &second, &definitions) else {
         let runs = [describe_runs(&first), describe_runs(&second)];
         return Err(Error::NothingInCommon { names: [first.name, second.name], runs });
     };
@@ -312,7 +285,7 @@ fn unnoticed(first: &Side, second: &Side) -> Noticed {
 /// Compares these objectives, with a correction of their own.
 fn compare_separately(first: &Side, second: &Side, kinds: &[ObjectiveKind]) -> Vec<Compared> {
     let objectives: Vec<_> = kinds.iter().map(|kind| Figure::from(*kind)).collect();
-    comparison::compare(first, second, &objectives).map_or_else(Vec::new, |found| found.objectives)
+    paired::compare(first, second, &objectives).map_or_else(Vec::new, |found| found.objectives)
 }
 
 /// The scenarios and seeds of a side, for a message.

@@ -1,18 +1,16 @@
 //! A comparison as JSON.
 
-use hms_study::statistics::Estimate;
+use hms_evolve::proof::Estimate;
 use serde_json::{Map, Value, json};
 
 use super::Outcome;
-use crate::comparison::{Better, Compared};
+use crate::compare::paired::{Better, Compared};
 
-/// `legacy` holds objectives that only the JSON has.
-pub(super) fn to_json(outcome: &Outcome, legacy: &[Compared]) -> Value {
+pub(super) fn to_json(outcome: &Outcome) -> Value {
     let found = &outcome.comparison;
     let objectives: Map<String, Value> = found
         .objectives
         .iter()
-        .chain(legacy)
         .chain(&outcome.restore)
         .chain(&outcome.haste)
         .map(|compared| (compared.objective.name.clone(), objective(compared)))

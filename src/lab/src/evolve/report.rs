@@ -86,7 +86,7 @@ fn finalists(Analysis { confirmation, .. }: &Analysis) -> Value {
 }
 
 fn recommended(result: &SearchResult, study: &Study) -> Value {
-    let found = Advice::of(result);
+    let found = Advice::of(result, study);
     let changes = if result.is_confirmed() { &result.changes[..] } else { &[] };
     let changes = Vec::from_iter(changes.iter().map(Change::parameter));
     let file =
@@ -125,13 +125,10 @@ fn other_condition(study: &Study, condition: &OtherScenario) -> Value {
         object["fails"] = json!(condition.warning(&result.name, study.baseline_phrase()));
         object
     });
-    // `default` is the earlier name of `baseline`.
-    let baseline = figures(&condition.baseline);
     json!({
         "world": condition.name,
         "seeds": condition.seeds,
-        "baseline": baseline,
-        "default": baseline,
+        "baseline": figures(&condition.baseline),
         "others": others.collect::<Vec<_>>(),
     })
 }

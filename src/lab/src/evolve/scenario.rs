@@ -31,6 +31,8 @@ pub enum Event {
     Phase(SearchProgress),
     /// A trial has ended.
     TrialEnded,
+    /// A file that may have the user's edits was in the way, and has this path now.
+    SetAside(PathBuf),
 }
 
 /// A search that has its verdict.
@@ -146,6 +148,7 @@ fn with_options<T>(
         build: &options.build,
         watch: &watch,
         show: &|phase| progress(Event::Phase(phase)),
+        set_aside: &|path| progress(Event::SetAside(path.to_owned())),
     };
     work(&options)
 }

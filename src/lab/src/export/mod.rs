@@ -307,15 +307,13 @@ pub fn draft(
         return Err(Error::Worse { headlines: vec![headline], omitted });
     }
 
-    let correction = recommendation.correction.iter();
-    let correction = correction.map(|text| format!("{text} This export has the measured ones."));
     Ok(Draft {
         text,
         files,
         root,
         adjusted: effect.adjusted,
         omitted,
-        remarks: correction.chain(written.remarks).collect(),
+        remarks: recommendation.correction.iter().cloned().chain(written.remarks).collect(),
         stack: effect.stack,
         is_as_recommended: effect.is_as_recommended && recommendation.parameters.is_empty(),
     })

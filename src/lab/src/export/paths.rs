@@ -22,6 +22,7 @@ pub(super) fn make_relative(
     files: &mut [FileChange],
     from_repository: bool,
 ) -> Result<Option<PathBuf>, BadInput> {
+    files.iter_mut().for_each(restore_mark);
     let paths: Vec<PathBuf> = files.iter().map(real_path).collect::<Result<_, _>>()?;
     let has_all = |folder: &Path| paths.iter().all(|path| path.starts_with(folder));
     let mut above = paths.iter().take(1).flat_map(|path| path.ancestors());
@@ -59,6 +60,19 @@ pub(super) fn others_beside(file: &str, read: &[Source]) -> Vec<Source> {
         .into_iter()
         .filter(|path| !file_name(path).starts_with('.') && !read.contains(&canonical(path)));
     others.filter(|path| path.is_file()).filter_map(with_code).collect()
+}
+
+/// Gives both texts the byte-order mark that the file has, since a diff must match its bytes.
+fn restore_mark(file: &mut FileChange) {
+    const MARK: &str = "\u{feff}";
+    let path = Path::new(&file.name);
+    if let Some(before) = &mut file.before
+        && path.is_file()
+        && fs::read(path).is_ok_and(|bytes| bytes.starts_with(MARK.as_bytes()))
+    {
+        before.insert_str(0, MARK);
+        file.after.insert_str(0, MARK);
+    }
 }
 
 /// Where a file is, or will be, without links.

@@ -4,6 +4,7 @@ use std::fs;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
+use hms_inputs::text_files::read_text;
 use hms_interop::error::BadInput;
 use hms_interop::patch::FileChange;
 use hms_interop::repository::{changes, kustomization, namespaces, values};
@@ -75,7 +76,7 @@ pub(super) fn carry_back(
             continue;
         }
         // The template of a packed chart has no file.
-        let template = fs::read_to_string(origin).unwrap_or_default();
+        let template = read_text(Path::new(origin)).unwrap_or_default();
         let origin = origin.replace(char::is_control, "?");
         comments += &format!("# {origin}\n");
         for line in changes::describe(before, &after, &template)? {
@@ -139,7 +140,7 @@ fn patch_values(
         let Some(file) = wanted.iter().find(|file| file.name == rendered.name) else { continue };
         let after = namespaces::restore(&file.after);
         let template =
-            fs::read_to_string(rendered.rendered_from().unwrap_or_default()).unwrap_or_default();
+            read_text(Path::new(rendered.rendered_from().unwrap_or_default())).unwrap_or_default();
         edits.extend(values::likely_edits(rendered, &after, &template, &release.layers)?);
         allowed.extend(changes::steps(rendered, &after)?);
     }

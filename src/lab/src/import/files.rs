@@ -2,12 +2,13 @@
 //!
 //! Each file is read once, as a stream, so it may be a pipe. Only Parquet and zip need a real file.
 
+use std::cell::RefCell;
 use std::fs::{self, File};
 use std::io::{self, BufReader, Read};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use hms_inputs::text_files::read_text;
+use hms_inputs::text_files::{self, Archive, NotText, ZIP_START};
 use hms_interop::error::BadInput;
 use hms_interop::repository::helm;
 use hms_interop::settings::{self, System};
@@ -24,9 +25,6 @@ const PATHS_MAX: usize = 200_000;
 
 /// Most bytes of a file that has no traces.
 const SETTINGS_BYTES_MAX: u64 = 32 << 20;
-
-/// Largest dictionary that xz may use, KiB; its strongest setting needs 64 MiB.
-const DICTIONARY_KIB: u32 = 256 << 10;
 
 /// A file or folder, and how it was found.
 #[derive(Clone, Debug)]
@@ -118,23 +116,32 @@ impl Found {
                     }
                     (false, _) => "the file has no traces or settings in a known format",
                 };
-                let fix = "leave it out, or unpack it if it is tar; `hms import --help` lists the formats";
+                let fix = "leave it out, unpack it if it is tar, or save it as UTF-8 if it is text; \
+                           `hms import --help` lists the formats";
                 // A later file may include it.
                 unrecognized.push((path, bad(&path.display().to_string(), cause, fix)));
             }
         }
 
-        found.read_included(paths);
+        found.read_included(paths)?;
         match unrecognized.into_iter().find(|(path, _)| !found.has_used(path)) {
-            Some((_, error)) => Err(error),
+            Some((path, error)) => Err(wrong_encoding(path).unwrap_or(error)),
             None => Ok(found),
         }
     }
 
     /// Takes the skipped files that nginx includes as settings.
-    fn read_included(&mut self, roots: &[PathBuf]) {
-        let read = |name: &str| read_source(Path::new(name)).ok();
+    fn read_included(&mut self, roots: &[PathBuf]) -> Result<(), BadInput> {
+        let errors = RefCell::new(Vec::new());
+        let read = |name: &str| {
+            read_source(Path::new(name)).map_err(|error| errors.borrow_mut().push(error)).ok()
+        };
         let included = settings::included_nginx_files(&self.settings, &self.skipped, &read);
+        // An error with a line is that of the encoding. A file in an archive is merely not found.
+        if let Some(error) = errors.take().into_iter().find(|error| error.place.line.is_some()) {
+            return Err(error);
+        }
+
         let names: SortedSet<&String> = included.iter().map(|source| &source.name).collect();
         self.skipped.retain(|name| !names.contains(name));
         self.unknown.retain(|name| !names.contains(name));
@@ -147,6 +154,7 @@ impl Found {
             self.files.push((Located { path, root }, position..position + 1));
             self.settings.push(source);
         }
+        Ok(())
     }
 
     /// Whether traces or settings were read from this file, or from below this folder.
@@ -267,59 +275,36 @@ impl Found {
         let failed = |error: io::Error| unreadable(name, &error);
         let file = || File::open(path).map_err(failed);
         let head = read_head(input).map_err(failed)?;
-        let input = head.as_slice().chain(input);
-        match head.as_slice() {
-            [0x1f, 0x8b, ..] => {
-                self.read_stream(name, &mut flate2::read::MultiGzDecoder::new(input))
+        if head.starts_with(ZIP_START) && path.is_file() {
+            self.read_zip(name, &file()?)
+        } else if head.starts_with(b"PAR1") && path.is_file() {
+            match parquet::read(name, &file()?, &mut self.spans)? {
+                0 => self.skipped.push(name.to_owned()),
+                _ => self.traces.push((name.to_owned(), "span table in Parquet")),
             }
-            [0xfd, b'7', b'z', b'X', b'Z', 0, ..] => {
-                let mut reader = lzma_rust2::XzReader::new_mem_limit(input, true, DICTIONARY_KIB);
-                self.read_stream(name, &mut reader)
-            }
-            [0x28, 0xb5, 0x2f, 0xfd, ..] => {
-                self.read_stream(name, &mut zstd::Decoder::new(input).map_err(failed)?)
-            }
-            [b'P', b'K', 3, 4, ..] if path.is_file() => self.read_zip(name, &file()?),
-            [b'P', b'A', b'R', b'1', ..] if path.is_file() => {
-                match parquet::read(name, &file()?, &mut self.spans)? {
-                    0 => self.skipped.push(name.to_owned()),
-                    _ => self.traces.push((name.to_owned(), "span table in Parquet")),
-                }
-                Ok(())
-            }
-            // UTF-16, as PowerShell redirects it.
-            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] if path.is_file() => {
-                let text = read_text(path).map_err(|error| failed(error.source))?;
-                self.read_stream(name, &mut text.as_bytes())
-            }
-            _ => self.read_stream(name, &mut { input }),
+            Ok(())
+        } else {
+            self.read_stream(name, &mut head.as_slice().chain(input))
         }
     }
 
     fn read_zip(&mut self, name: &str, file: &File) -> Result<(), BadInput> {
-        let failed = |error: zip::result::ZipError| unreadable(name, &error.into());
-        let mut archive = zip::ZipArchive::new(file).map_err(failed)?;
-        let is_visible = |entry: &str| {
-            let is_hidden = |part: &str| part.starts_with('.') || part == "__MACOSX";
-            !entry.ends_with('/')
-                && !layout::is_stray(Path::new(entry))
-                && !entry.split('/').any(is_hidden)
-        };
-
-        // An entry is opened by its index: a name that is not UTF-8 differs from the stored one.
-        let mut entries = SortedSet::new();
-        for (index, entry) in archive.file_names().enumerate() {
-            entries.insert((entry.map_err(failed)?.into_owned(), index));
-        }
-        for (entry, index) in entries.into_iter().filter(|(entry, _)| is_visible(entry)) {
-            let mut content = archive.by_index(index).map_err(failed)?;
-            self.read_stream(&format!("{name}/{entry}"), &mut content)?;
+        let failed = |error: io::Error| unreadable(name, &error);
+        let mut archive = Archive::new(file).map_err(failed)?;
+        for (entry, index) in archive.files().map_err(failed)? {
+            let is_hidden = entry.split('/').any(|part| part.starts_with('.'));
+            if !is_hidden && !layout::is_stray(Path::new(&entry)) {
+                let mut content = archive.open(index).map_err(failed)?;
+                self.read_stream(&format!("{name}/{entry}"), &mut content)?;
+            }
         }
         Ok(())
     }
 
-    /// Reads an unpacked file.
+    /// Reads a file that is no archive.
     fn read_stream(&mut self, name: &str, input: &mut dyn Read) -> Result<(), BadInput> {
+        let unpacked = text_files::unpacked(input).map_err(|error| unreadable(name, &error))?;
+        let input = &mut text_files::as_utf8(unpacked);
         let mut bytes = read_head(input).map_err(|error| unreadable(name, &error))?;
         if traces::recognize(name, &bytes).is_some() {
             let whole = BufReader::new(bytes.as_slice().chain(input));
@@ -331,33 +316,38 @@ impl Found {
             let cause = "Parquet cannot be read from a pipe or an archive";
             return Err(bad(name, cause, "save it as a file of its own"));
         }
-        if bytes.contains(&0) || bytes.starts_with(b"#!/") {
+        let is_named_as_text = layout::is_named_as_text(Path::new(text_files::unpacked_name(name)));
+        let is_binary = bytes.contains(&0);
+        if (is_binary && !is_named_as_text) || bytes.starts_with(b"#!/") {
             self.skipped.push(name.to_owned());
             return Ok(());
         }
         let mut rest = input.take(SETTINGS_BYTES_MAX);
         rest.read_to_end(&mut bytes).map_err(|error| unreadable(name, &error))?;
-        // Comments in another encoding do no harm.
+
+        // Another encoding is an error only in a file that would be used, so this text only sorts it.
         let source = Source { name: name.to_owned(), text: String::from_utf8_lossy(&bytes).into() };
         let has_metrics = usage::recognize(&source);
-        if !has_metrics && !settings::recognize(&source) {
+        if !is_binary && !has_metrics && !settings::recognize(&source) {
             if layout::suggests_settings(Path::new(name))
                 && settings::has_relevant_keys(&source.text)
             {
                 self.unknown.insert(source.name.clone());
             }
             self.skipped.push(source.name);
-        } else if bytes.len() as u64 > SETTINGS_BYTES_MAX {
-            let content = if has_metrics { "metrics" } else { "settings" };
-            let cause = format!("the {content} exceed {} MiB", SETTINGS_BYTES_MAX >> 20);
-            return Err(bad(name, &cause, "split the file, or leave out what is not needed"));
         } else if has_metrics {
-            self.metrics.push(source);
+            self.metrics.push(source_of(source.name, bytes, "metrics")?);
         } else {
-            self.settings.push(source);
+            self.settings.push(source_of(source.name, bytes, "settings")?);
         }
         Ok(())
     }
+}
+
+/// The error of a file with the name of a text, if it is in another encoding.
+pub(super) fn wrong_encoding(file: &Path) -> Option<BadInput> {
+    let error = read_source(Some(file).filter(|file| layout::is_named_as_text(file))?).err()?;
+    error.place.line.is_some().then_some(error)
 }
 
 /// Whether a file is named as values are, or is YAML that only a chart could use.
@@ -388,14 +378,12 @@ fn read_values(file: &Path) -> Option<Source> {
         return None;
     }
     read_source(file).ok().filter(|source| {
-        let has_key = |key: &&str| {
-            source.text.trim_start_matches('\u{feff}').lines().any(|line| line.starts_with(key))
-        };
+        let has_key = |key: &&str| source.text.lines().any(|line| line.starts_with(key));
         !["apiVersion", "metadata"].iter().all(has_key)
     })
 }
 
-/// The text of a plain file. Of one that is too large, it has enough for a parser to say so.
+/// The text of a plain file.
 pub(crate) fn read_source(path: &Path) -> Result<Source, BadInput> {
     let name = path.display().to_string();
     if path.exists() && !path.is_file() {
@@ -403,15 +391,27 @@ pub(crate) fn read_source(path: &Path) -> Result<Source, BadInput> {
     }
     let mut bytes = Vec::new();
     File::open(path)
-        .and_then(|file| file.take(SETTINGS_BYTES_MAX + 1).read_to_end(&mut bytes))
+        .and_then(|file| {
+            text_files::as_utf8(file).take(SETTINGS_BYTES_MAX + 1).read_to_end(&mut bytes)
+        })
         .map_err(|error| unreadable(&name, &error))?;
-    let text = match bytes[..] {
-        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => {
-            read_text(path).map_err(|error| unreadable(&name, &error.source))?
-        }
-        _ => String::from_utf8_lossy(&bytes).into(),
-    };
-    Ok(Source { name, text })
+    source_of(name, bytes, "settings")
+}
+
+/// Checks the size and the encoding of a file with this `content`.
+fn source_of(name: String, bytes: Vec<u8>, content: &str) -> Result<Source, BadInput> {
+    if bytes.len() as u64 > SETTINGS_BYTES_MAX {
+        let cause = format!("the {content} exceed {} MiB", SETTINGS_BYTES_MAX >> 20);
+        return Err(bad(&name, &cause, "split the file, or leave out what is not needed"));
+    }
+    match text_files::into_text(bytes) {
+        Ok(text) => Ok(Source { name, text }),
+        Err(NotText { line }) => Err(BadInput {
+            place: Place { file: name, line: Some(line) },
+            cause: "this line is not text in UTF-8".to_owned(),
+            fix: NotText::FIX.to_owned(),
+        }),
+    }
 }
 
 fn visible_entries(folder: &Path) -> io::Result<Vec<PathBuf>> {

@@ -6,6 +6,8 @@
 
 use std::path::{Path, PathBuf};
 
+use hms_inputs::text_files::read_text;
+
 /// The path that stands for standard input.
 pub(super) const STDIN: &str = "-";
 
@@ -91,6 +93,12 @@ pub(super) fn suggests_settings(file: &Path) -> bool {
             .any(|prefix| name.starts_with(prefix))
 }
 
+/// Whether its name is that of a text with settings or traces, so that binary content is a mistake.
+pub(super) fn is_named_as_text(file: &Path) -> bool {
+    let ending = file_name(file).rsplit('.').next().unwrap_or("");
+    has("cfg conf csv json jsonl properties tsv yaml yml", ending)
+}
+
 pub(crate) fn is_yaml(file: &Path) -> bool {
     file.extension().is_some_and(|extension| extension == "yaml" || extension == "yml")
 }
@@ -142,7 +150,7 @@ pub(super) fn is_mounted_by_compose(file: &Path) -> bool {
     let Some(project) = compose_project(file) else { return false };
     let inside = file.trim_prefix(project);
     let text = String::from_iter(
-        COMPOSE_FILES.iter().filter_map(|name| std::fs::read_to_string(project.join(name)).ok()),
+        COMPOSE_FILES.iter().filter_map(|name| read_text(&project.join(name)).ok()),
     );
     [inside, folder_of(inside)].iter().any(|path| text.contains(&format!("./{}:", path.display())))
 }

@@ -1,9 +1,10 @@
 //! What the files of settings said at an import: `NAME.import.lock`.
 //!
 //! With it, a review tells a change of the files from the user's edits of the model, and notices
-//! changes that the model does not have. Of the files' values it keeps digests, and of what looks
-//! like a secret nothing at all. A cluster's objects have values that no repository shows, so their
-//! variables, arguments, annotations and ConfigMaps get no digests either.
+//! changes that the model does not have. Of the files' values it keeps digests, but none of
+//! commands, arguments, variables, the credentials of URLs, or what else looks like a secret. A
+//! cluster's objects have values that no repository shows, so their annotations and ConfigMaps get
+//! no digests either.
 
 use std::ops::Not;
 use std::path::{Path, PathBuf};
@@ -12,8 +13,8 @@ use hms_inputs::Inputs;
 use hms_interop::error::BadInput;
 use hms_interop::repository::origins::Origins;
 use hms_interop::scenario::stated::{Stated, Values};
-use hms_interop::secrets::{is_secret_name, redact};
-use hms_interop::settings::{self, Author, Listing, Pods};
+use hms_interop::secrets::{is_secret_name, redact, without_commands, without_credentials};
+use hms_interop::settings::{self, Author, Listing, Pods, System};
 use hms_interop::source::{Place, Source};
 use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_trial::settings::Scope;
@@ -31,8 +32,10 @@ pub(crate) enum Format {
     /// 16 bits of every value. It is only read, and files are compared with it in its own way.
     #[default]
     Short,
-    /// 64 bits of every value, from which secrets have been taken out.
+    /// 64 bits of every value, without what follows the name of a secret. It is only read.
     WithoutSecrets,
+    /// The same without commands, arguments, variables and the credentials of URLs.
+    WithoutCommands,
 }
 
 impl Format {
@@ -40,7 +43,7 @@ impl Format {
         let hash = blake3::hash(value.as_bytes());
         let length = match self {
             Format::Short => 2,
-            Format::WithoutSecrets => 8,
+            Format::WithoutSecrets | Format::WithoutCommands => 8,
         };
         hash.as_bytes()[..length]
             .iter()
@@ -58,9 +61,32 @@ impl Format {
             && !text.contains("kind: Secret");
         match self {
             Format::Short => self.digest(&text),
-            Format::WithoutSecrets if has_settings => self.digest(&redact(&text)),
-            Format::WithoutSecrets => 0,
+            _ if !has_settings => 0,
+            Format::WithoutSecrets => self.digest(&redact(&text)),
+            Format::WithoutCommands => {
+                self.digest(&redact(&without_credentials(&without_commands(&text), false)))
+            }
         }
+    }
+
+    /// The part of a field's value that gets a digest.
+    fn public_part(self, object: &settings::Object, field: &settings::Field) -> String {
+        match self {
+            Format::Short => return field.value.clone(),
+            Format::WithoutSecrets => return field.public.clone(),
+            Format::WithoutCommands if field.is_in_command || field.public.is_empty() => {
+                return String::new();
+            }
+            Format::WithoutCommands => {}
+        }
+
+        // In a proxy's file, the path of a URL says where requests go.
+        let is_of_proxy = [System::Envoy, System::Haproxy, System::Nginx]
+            .map(System::name)
+            .contains(&object.name.as_str());
+        let public =
+            without_credentials(&without_commands(&field.value), is_of_proxy || field.is_modelled);
+        if field.public == field.value { public } else { redact(&public) }
     }
 }
 
@@ -144,6 +170,9 @@ pub(crate) struct Field {
     pub(crate) is_modelled: bool,
     #[serde(default, skip_serializing_if = "Not::not")]
     pub(crate) is_private: bool,
+    /// Whether its digest lacks a command or a variable.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub(crate) is_hidden: bool,
     #[serde(default, skip_serializing_if = "Author::is_user")]
     pub(crate) author: Author,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -199,22 +228,20 @@ impl Lock {
         unread: &[Source],
         format: Format,
     ) -> Lock {
-        let hides = format == Format::WithoutSecrets;
+        let hides = format != Format::Short;
         let hashes = Vec::from_iter(
             stated.objects.iter().filter(|_| hides).filter_map(|object| content_hash(&object.name)),
         );
         let without_hashes =
             |text: &String| hashes.iter().fold(text.clone(), |text, hash| text.replace(hash, ""));
-        let field = |field: &settings::Field| Field {
+        let field = |object: &settings::Object, field: &settings::Field| Field {
             path: field.path.clone(),
-            digest: format.digest(&without_hashes(if hides {
-                &field.public
-            } else {
-                &field.value
-            })),
+            digest: format.digest(&without_hashes(&format.public_part(object, field))),
             line: field.line,
             is_modelled: field.is_modelled,
             is_private: field.is_private,
+            is_hidden: format == Format::WithoutCommands
+                && (field.is_in_command || without_commands(&field.value) != field.value),
             author: field.author,
             canonical: field.canonical.as_deref().map(|value| format.digest(value)),
         };
@@ -227,7 +254,7 @@ impl Lock {
                 .filter_map(|place| place.line)
                 .collect(),
             subjects: object.subjects.iter().map(without_hashes).collect(),
-            fields: object.fields.iter().map(field).collect(),
+            fields: object.fields.iter().map(|stated| field(object, stated)).collect(),
             is_of_cluster: object.is_of_cluster,
             is_generated: object.is_generated,
             is_owned: object.is_owned,
@@ -283,8 +310,13 @@ impl Lock {
         self.objects.iter().any(|object| object.is_of_cluster)
     }
 
-    /// Whether its file lacks the digests of some of a cluster's values.
+    /// Whether its file lacks the digests of some values from which the model may read settings.
     pub(crate) fn hides_values(&self) -> bool {
+        self.hides_values_of_cluster() || self.fields().any(|(_, field)| field.is_hidden)
+    }
+
+    /// Whether these include the annotations and ConfigMaps of a cluster.
+    pub(crate) fn hides_values_of_cluster(&self) -> bool {
         self.fields().any(|(object, field)| object.is_of_cluster && field.is_private)
     }
 
@@ -376,16 +408,7 @@ impl Lock {
             let file = folder_of(&path).join(file);
             if file.is_absolute() { file } else { relative(&file, Path::new(".")) }
         });
-        lock.listing = lock.listing.take().or_else(|| lock.assumed_listing());
         Ok(Some(lock))
-    }
-
-    /// For the dump in a lock of an earlier release, whose manual asked kubectl for `all`.
-    fn assumed_listing(&self) -> Option<Listing> {
-        let objects = || self.objects.iter().filter(|object| !object.is_file());
-        let printed = objects().filter(|object| object.is_of_cluster).count();
-        let kinds = objects().map(Object::identity).map(|(kind, namespace, _)| (kind, namespace));
-        (2 * printed > objects().count()).then(|| Listing::with_all(kinds))
     }
 
     /// Whether the import has left a file of this name and content unread.

@@ -240,9 +240,10 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
     // The paths in the lock are relative to its folder, so that has to exist first.
     let folder = layout::folder_of(&options.out);
     std::fs::create_dir_all(folder).map_err(FileError::new("make", folder))?;
-    let lock_text = Lock::new(stated, &options.namespaces, &unread, Format::WithoutSecrets)
+    let lock_text = Lock::new(stated, &options.namespaces, &unread, Format::WithoutCommands)
         .into_text(&options.out, &origins);
     let lock_text = (!found.settings.is_empty()).then_some(lock_text.as_str());
+    notes.extend(set_lock_aside(options, lock_text)?);
     let lock = write_files(&options.out, &stack, &texts, lock_text)?;
 
     notes.extend(texts.notes);
@@ -276,7 +277,22 @@ fn load(texts: &Import, sources: &[Source]) -> Result<Inputs, Error> {
         .map_err(|error| model_error(error, sources))
 }
 
-/// Writes the model, and returns the path of its lock. Without a new lock, an old one is removed.
+/// Renames the lock of an earlier import, unless `--force` lets a new one replace it. Under its own
+/// name, it would count as the lock of this import.
+fn set_lock_aside(options: &Options, new_text: Option<&str>) -> Result<Option<Note>, Error> {
+    let lock = Lock::path(&options.out);
+    let is_replaced = new_text.is_some_and(|text| {
+        options.force || std::fs::read(&lock).is_ok_and(|bytes| bytes == text.as_bytes())
+    });
+    if is_replaced || !lock.exists() {
+        return Ok(None);
+    }
+    let aside = single_files::set_aside(&lock)?;
+    let text = format!("The lock of an earlier import is now {}.", aside.display());
+    Ok(Some(Note::new(NoteKind::Warning, text, None)))
+}
+
+/// Writes the model, and returns the path of its lock.
 fn write_files(
     scenario: &Path,
     stack: &Path,
@@ -287,11 +303,7 @@ fn write_files(
     let mut outputs = vec![(stack, texts.stack.as_bytes()), (scenario, texts.scenario.as_bytes())];
     outputs.extend(lock_text.map(|text| (lock.as_path(), text.as_bytes())));
     single_files::replace_all(&outputs)?;
-    if lock_text.is_none() {
-        single_files::remove(&lock)?;
-        return Ok(None);
-    }
-    Ok(Some(lock))
+    Ok(lock_text.map(|_| lock))
 }
 
 /// Measures the traces, if there are any, and reads the settings. Each needs names from the other.

@@ -4,6 +4,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use hms_inputs::text_files::read_text;
 use hms_interop::document::Document;
 use hms_interop::error::BadInput;
 use hms_interop::note::{Note, NoteKind};
@@ -13,7 +14,7 @@ use hms_interop::repository::values::Values;
 use hms_interop::source::Source;
 use hms_machine::sorted::SortedMap;
 
-use super::files::read_source;
+use super::files::{read_source, wrong_encoding};
 use super::layout::{CHART, canonical, folder_of, relative};
 
 /// The deepest nesting of folders in a chart, and of its local dependencies. It ends loops.
@@ -39,6 +40,7 @@ pub(crate) struct Release {
 impl Release {
     fn new(folder: &Path) -> Result<Release, BadInput> {
         let file = folder.join("values.yaml");
+        wrong_encoding(&file).map_or(Ok(()), Err)?;
         let defaults = read_source(&file)
             .unwrap_or_else(|_| Source { name: file.display().to_string(), text: String::new() });
         let mut release = Release {
@@ -134,7 +136,7 @@ impl Release {
             .iter()
             .flat_map(|name| files_below(&self.folder.join(name), DEPTH_MAX))
         {
-            asked.extend(helm::custom_apis(&fs::read_to_string(file).unwrap_or_default()));
+            asked.extend(helm::custom_apis(&read_text(&file).unwrap_or_default()));
         }
         let (given, lacking): (Vec<&str>, Vec<&str>) =
             asked.keys().map(String::as_str).partition(|api| asked[*api]);

@@ -20,7 +20,7 @@ pub(super) fn align(old: &mut Lock, new: &mut Lock) -> Vec<Remark> {
         return Vec::new();
     }
     let mut notes = Vec::new();
-    if old.hides_values() {
+    if old.hides_values_of_cluster() {
         notes.push(
             "The lock is of a cluster's objects, so variables, arguments, annotations and ConfigMaps \
              are compared only by their names, and by the settings that the model reads from them."

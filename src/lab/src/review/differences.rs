@@ -15,7 +15,7 @@ use crate::import::files::read_source;
 use crate::import::lock::{Field, Lock, Object, likeness};
 
 /// Links fields of the user's files to the keys of the model that they can change.
-struct Topic {
+pub(super) struct Topic {
     /// A field belongs to the topic if its path, in lower case, contains one of these.
     path_parts: &'static [&'static str],
     /// A key belongs to the topic if it begins with one of these.
@@ -23,7 +23,7 @@ struct Topic {
 }
 
 impl Topic {
-    fn has_path(&self, path: &str) -> bool {
+    pub(super) fn has_path(&self, path: &str) -> bool {
         let path = path.to_lowercase();
         self.path_parts.iter().any(|part| path.contains(part))
     }
@@ -75,7 +75,7 @@ const TOPICS: [Topic; 17] = [
     },
 ];
 
-/// Topics that the imports of earlier releases did not read. A field can belong to several.
+/// Topics that not every lock has read. A field can belong to several.
 const LATER_TOPICS: [Topic; 8] = [
     Topic {
         path_parts: &["affinity", "hostport", "hostnetwork"],
@@ -103,15 +103,6 @@ const LATER_TOPICS: [Topic; 8] = [
         path_parts: &["replicas", "spec.behavior"],
         key_prefixes: &["autoscaler.min", "autoscaler.up_rate", "autoscaler.down_rate"],
     },
-];
-
-/// The beginnings of keys, each with the directive that sets it. The first that fits counts.
-const NGINX_DIRECTIVES: [(&str, &str); 5] = [
-    ("timeout", "proxy_read_timeout"),
-    ("retry.within", "proxy_next_upstream_timeout"),
-    ("connect_timeout", "proxy_connect_timeout"),
-    ("retry.attempts", "proxy_next_upstream_tries"),
-    ("retry.", "proxy_next_upstream"),
 ];
 
 /// These say where requests and probes go, and the model cannot tell whether anything answers there.
@@ -302,116 +293,12 @@ fn with_headings(lock: &Lock) -> Vec<(&Object, &Field, u64)> {
     fields
 }
 
-fn later_topic(edit: &Edit) -> Option<&'static Topic> {
+pub(super) fn later_topic(edit: &Edit) -> Option<&'static Topic> {
     LATER_TOPICS.iter().find(|topic| topic.has_key(&edit.key))
 }
 
 fn is_target(field: &Field) -> bool {
     TARGETS.iter().any(|part| field.path.contains(part))
-}
-
-/// Whether an edit comes from a change of the files. It may instead come from an unchanged field
-/// that the release which wrote the lock did not read.
-pub(super) fn has_cause(edit: &Edit, differences: &[Difference<'_>]) -> bool {
-    let is_of_service = |difference: &&Difference<'_>| {
-        edit.service().is_none_or(|name| difference.object.is_about(name))
-    };
-    // The mark of an unknown constraint changes no run; its fields are listed as not modelled.
-    edit.key != "deployment.unknown_placement"
-        && later_topic(edit).is_none_or(|topic| {
-            differences
-                .iter()
-                .filter(is_of_service)
-                .any(|difference| topic.has_path(&difference.field.path))
-        })
-}
-
-/// Whether an edit only comes from an unchanged line of a proxy, of which the release that wrote
-/// the `old` lock made nothing or something else.
-pub(super) fn is_of_unread_line(
-    edit: &Edit,
-    [old, new]: [&Lock; 2],
-    differences: &[Difference<'_>],
-) -> bool {
-    let place = new.place(&edit.scope, &edit.key);
-    let has_changed = match edit.key.as_str() {
-        "retry.within" | "connections.abort_on_close" => {
-            differences.iter().any(|difference| Some(&difference.place) == place.as_ref())
-        }
-        // It gave all servers the limit of the first.
-        "connections.enabled" | "connections.per_replica" => {
-            differences.iter().any(|difference| difference.field.path.contains("server"))
-        }
-        _ => true,
-    };
-    let is_of_proxy =
-        [System::Haproxy, System::Nginx].iter().any(|proxy| old.has_object(proxy.name()));
-    is_of_proxy && !old.reads_queues && !has_changed
-}
-
-/// Removes the edits that only come from reading a proxy's file more exactly than the release that
-/// wrote the lock. Returns a note if there are any.
-pub(super) fn drop_rereadings(
-    [old, new]: [&Lock; 2],
-    differences: &[Difference<'_>],
-    edits: &mut Vec<Edit>,
-) -> Option<Remark> {
-    let is_current = old.reads_nginx_exactly && old.direct_callees.is_some();
-    if is_current || edits.iter().any(|edit| edit.topic() == "system") {
-        return None;
-    }
-
-    let is_direct = |edit: &Edit| {
-        let mut callees = new.direct_callees.iter().flatten();
-        matches!(edit.scope, Scope::Calls { from: None, operation: None, .. })
-            && callees.any(|callee| edit.service() == Some(callee))
-            && [old, new].iter().all(|lock| lock.place(&edit.scope, &edit.key).is_none())
-    };
-    let is_of_old_location = |edit: &Edit| {
-        let place = new.place(&edit.scope, &edit.key);
-        let is_cause = |difference: &Difference<'_>| match &place {
-            _ if difference.object.name != System::Nginx.name() => difference.has_topic_of(edit),
-            Some(place) => difference.place == *place,
-            None => difference.field.path == "location",
-        };
-        matches!(edit.scope, Scope::Calls { operation: Some(_), .. })
-            && new.has_object(System::Nginx.name())
-            && !differences.iter().any(is_cause)
-    };
-
-    // A changed timeout or retry of nginx changes no other setting.
-    let changed_names: Option<Vec<_>> =
-        differences.iter().map(|difference| nginx_directive(difference)).collect();
-    let changed_names =
-        changed_names.filter(|_| !old.hides_values() && moved([old, new], differences).is_none());
-    let is_of_other_line = |edit: &Edit| {
-        let own = NGINX_DIRECTIVES.iter().find(|(key, _)| edit.key.starts_with(key));
-        // A line may have several directives.
-        let mut places =
-            [old, new].into_iter().filter_map(|lock| lock.place(&edit.scope, &edit.key));
-        changed_names
-            .as_ref()
-            .is_some_and(|names| own.is_none_or(|(_, name)| !names.contains(name)))
-            && !places.any(|place| {
-                differences.iter().any(|line| line.object.place_of(line.field) == place)
-            })
-    };
-
-    let count = edits.len();
-    edits.retain(|edit| !is_of_other_line(edit));
-    if old.direct_callees.is_none() {
-        edits.retain(|edit| !is_direct(edit) && !is_of_old_location(edit));
-    }
-    let text = "The model is from an earlier version, which gave a proxy's settings to calls that \
-        do not get them. Import the unchanged files again.";
-    (edits.len() < count).then(|| Remark { text: text.to_owned(), place: None })
-}
-
-/// The one of [`NGINX_DIRECTIVES`] that differs.
-fn nginx_directive(difference: &Difference<'_>) -> Option<&'static str> {
-    let Difference { object, field, .. } = difference;
-    let mut names = NGINX_DIRECTIVES.iter().map(|(_, name)| *name);
-    names.find(|name| object.name == System::Nginx.name() && field.path == *name)
 }
 
 /// The line that states an edit, or else the difference that is most like it.

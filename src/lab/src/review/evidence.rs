@@ -7,7 +7,7 @@ use hms_trial::settings::Scope;
 
 use super::edits::Edit;
 use super::result::{Remark, listed};
-use crate::import::lock::{Format, Lock};
+use crate::import::lock::Lock;
 
 /// The position of an edit's service, if the scenario marks this key of it as assumed.
 fn with_assumed(model: &Inputs, edit: &Edit, key: &str) -> Option<usize> {
@@ -114,20 +114,5 @@ pub(super) fn notes_on(lock: &Lock) -> Vec<Remark> {
             listed(&lock.with_secrets)
         ));
     }
-    if lock.format == Format::Short {
-        let text = "The lock is from an earlier version: its readers can test guesses of a short secret, \
-            and the review can miss a change. Import again.";
-        texts.push(text.to_owned());
-    }
     texts.into_iter().map(|text| Remark { text, place: None }).collect()
-}
-
-/// Warns of a lock that an earlier release has made from a cluster's objects.
-pub(super) fn note_on_exposed_cluster(stored: &Lock) -> Option<Remark> {
-    let text = "The lock is from an earlier version: its readers can test guesses of the cluster's \
-        variables, and the cluster's defaults look like changes. Import again.";
-    let is_exposed = stored
-        .fields()
-        .any(|(object, field)| !object.is_of_cluster && field.path == "metadata.uid");
-    is_exposed.then(|| Remark { text: text.to_owned(), place: None })
 }

@@ -35,6 +35,7 @@ mod routes;
 mod tests;
 mod unlisted;
 mod unseen_load;
+mod upgrade;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -187,6 +188,7 @@ fn review_proposal(
         notes.extend(note_on_placement(model).map(|text| Remark { text, place: None }));
         notes.extend(blocked::today(model));
         notes.extend(lock.iter().flat_map(evidence::notes_on));
+        notes.extend(lock.iter().flat_map(upgrade::warnings));
         let found = map.make(&lock.unwrap_or_default())?;
         trials = grid.trials;
         found

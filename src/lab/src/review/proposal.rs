@@ -19,15 +19,14 @@ use hms_stack::Configuration;
 use hms_study::outcomes::Touch;
 use hms_trial::settings::{Overrides, Scope, effective};
 
-use super::differences::{
-    self, differences, drop_rereadings, has_cause, locate, moved, not_modelled,
-};
+use super::differences::{self, differences, locate, moved, not_modelled};
 use super::doubts::doubts;
 use super::edits::{self, Edit};
 use super::error::Error;
 use super::evidence::{self, assumed_work};
 use super::result::{Change, Remark, listed};
 use super::unlisted::Unlisted;
+use super::upgrade::{self, drop_rereadings, has_cause};
 use super::{cluster, routes};
 use crate::Stop;
 use crate::import::files::{Found, bad};
@@ -82,12 +81,18 @@ impl Proposal {
             return Err(bad(&file.display().to_string(), cause, fix).into());
         }
         let mut old = lock.unwrap_or_default();
+        upgrade::complete(&mut old);
         routes::renumber(&mut old);
         let Files { lock: new, origins, unlisted, mut notes } =
             read_files(model, file, paths, &mut old, stop)?;
         if has_lock {
             notes.extend(evidence::notes_on(&new));
-            notes.extend(evidence::note_on_exposed_cluster(&old));
+            notes.extend(upgrade::warnings(&old));
+        }
+        if old.hides_values() && !old.hides_values_of_cluster() {
+            let text = "Commands, arguments and variables are compared only by the settings that the \
+                model reads from them.";
+            notes.push(Remark { text: text.to_owned(), place: None });
         }
         let stack = parse_stack(&new.stack)?;
         let old_stack = if has_lock {
@@ -116,7 +121,7 @@ impl Proposal {
         });
         unlisted.drop_edits([&old, &new], &differences, &mut edits);
         if has_lock {
-            edits.retain(|edit| !differences::is_of_unread_line(edit, [&old, &new], &differences));
+            edits.retain(|edit| !upgrade::is_of_unread_line(edit, [&old, &new], &differences));
             notes.extend(drop_rereadings([&old, &new], &differences, &mut edits));
         }
         edits::drop_inferred_health(model, &new, &mut edits);
@@ -193,10 +198,7 @@ fn read_files(
     };
     let selection = Selection::make(&mut found, &request)
         .map_err(|error| if stop() { Error::Interrupted } else { error.into() })?;
-    // Earlier releases did not read the snippets of nginx, so their lines would look new.
-    found
-        .settings
-        .retain(|file| !(old.has_unread(file) && hms_interop::settings::is_nginx_snippet(file)));
+    found.settings.retain(|file| !upgrade::is_unread_snippet(old, file));
     let origins = selection.origins();
     let unread = selection.unread(&found, file);
     let read = |arrangement| {

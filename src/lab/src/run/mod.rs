@@ -69,6 +69,12 @@ pub enum Error {
         .0.display()
     )]
     OtherResults(PathBuf),
+    /// The user has edited this file of the folder, and `force` is off.
+    #[error(
+        "{} has been edited: choose another folder with --out, or replace the file with --force",
+        .0.display()
+    )]
+    Edited(PathBuf),
     /// The folder cannot be written.
     #[error(transparent)]
     Folder(#[from] ResultsError),
@@ -127,7 +133,10 @@ fn check_folder(inputs: &Inputs, options: &Options) -> Result<Option<PathBuf>, E
     if !options.force && holds_another_run(&out, inputs) {
         return Err(Error::OtherResults(out));
     }
-    Ok(Some(out))
+    match hms_results::edited_file(&out) {
+        Some(file) if !options.force => Err(Error::Edited(file)),
+        _ => Ok(Some(out)),
+    }
 }
 
 fn holds_another_run(folder: &Path, inputs: &Inputs) -> bool {

@@ -4,6 +4,8 @@
 pub mod normal;
 pub mod student;
 
+use std::borrow::Borrow;
+
 /// The mean of the values that are present, summed in their order; `None` if there are none.
 pub fn mean(values: impl IntoIterator<Item = impl Into<Option<f64>>>) -> Option<f64> {
     let mut sum = 0.0;
@@ -13,6 +15,20 @@ pub fn mean(values: impl IntoIterator<Item = impl Into<Option<f64>>>) -> Option<
         count += 1;
     }
     ratio(sum, count as f64)
+}
+
+/// The mean of some values, summed in their order; NaN if there are none.
+pub fn average(values: impl IntoIterator<Item = impl Borrow<f64>>) -> f64 {
+    let mut count = 0_usize;
+    let sum: f64 = values.into_iter().inspect(|_| count += 1).map(|value| *value.borrow()).sum();
+    sum / count as f64
+}
+
+/// The mean of some values, and the variance of the sample; that of a single value is 0.
+pub fn mean_and_variance(values: &[f64]) -> (f64, f64) {
+    let mean = average(values);
+    let squares: f64 = values.iter().map(|value| (value - mean) * (value - mean)).sum();
+    (mean, if values.len() > 1 { squares / (values.len() - 1) as f64 } else { 0.0 })
 }
 
 /// `part / whole`; `None` where there is no whole.

@@ -56,10 +56,6 @@ pub struct Assessment {
     pub outage_p99: Duration,
 }
 
-/// The former name of [`Assessment`].
-#[deprecated(note = "renamed to `Assessment`")]
-pub type Verdict = Assessment;
-
 /// A choice among assessments, by their places.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Choice {

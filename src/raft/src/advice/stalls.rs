@@ -1,5 +1,6 @@
 //! How often a leader is held up, and for how long.
 
+use hms_machine::statistics::average;
 use hms_machine::{Distribution, ShapeScale, Weighted};
 
 use super::MONTH;
@@ -99,9 +100,8 @@ impl Stalls {
     /// each stall counts as short as it can have been for the lower end, and as long as that for
     /// the upper one.
     fn outlasting(&self, patience: &[f64], followers: usize) -> Interval {
-        let mean = |count: &dyn Fn(f64) -> f64| {
-            patience.iter().map(|seconds| count(*seconds)).sum::<f64>() / patience.len() as f64
-        };
+        let mean =
+            |count: &dyn Fn(f64) -> f64| average(patience.iter().map(|seconds| count(*seconds)));
         // If that many links are slow together each time, which is the worst case, there are so
         // many times fewer occasions.
         let share = 1.0 / followers.max(1) as f64;

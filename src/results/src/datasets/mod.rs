@@ -19,6 +19,7 @@ use hms_dataset::spreadsheet::{from_cell, to_field};
 use hms_dataset::synth::{self, SynthesisOptions, Synthesised};
 use hms_dataset::trace::{COLUMNS, FaultTrace, TraceMeta};
 use hms_inputs::files::{FileError, replace};
+use hms_inputs::ledger::Ledger;
 use hms_inputs::text_files::unpacked_name;
 use hms_machine::{Duration, Instant};
 use polars::prelude::*;
@@ -195,14 +196,22 @@ pub fn to_text(data: &Imported) -> String {
 }
 
 /// Writes a data set: canonical text, or for a trace Parquet if `path` ends so; beside a trace its
-/// metadata as `NAME.meta.json`. Returns the files.
-pub fn write(path: &Path, data: &Imported) -> Result<Vec<PathBuf>, DatasetFileError> {
+/// metadata as `NAME.meta.json`. Returns the files. `set_aside` gets the new path of edited metadata.
+pub fn write(
+    path: &Path,
+    data: &Imported,
+    set_aside: &dyn Fn(&Path),
+) -> Result<Vec<PathBuf>, DatasetFileError> {
     let parquet = path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("parquet"));
     let (what, ending) = match data {
         Imported::Trace(trace) => {
             let meta = meta_path(path);
             // The metadata come first, so that an existing trace always has them.
-            replace(&meta, trace.meta.to_json().as_bytes())?;
+            let mut ledger = Ledger::of(meta.parent().unwrap_or(Path::new("")));
+            let name = Path::new(meta.file_name().expect("it has an ending"));
+            ledger.replace(name, trace.meta.to_json().as_bytes())?;
+            ledger.finish(set_aside)?;
+
             let bytes = if parquet {
                 to_parquet(trace).map_err(table(path))?
             } else {
@@ -359,7 +368,7 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         for name in ["a.csv", "a.parquet"] {
             let path = place.path().join(name);
-            let files = write(&path, &Imported::Trace(trace())).unwrap();
+            let files = write(&path, &Imported::Trace(trace()), &|_| {}).unwrap();
             assert_eq!(files, [path.clone(), place.path().join("a.meta.json")]);
             assert_eq!(read_trace(&path).unwrap(), trace(), "{name}");
         }
@@ -378,7 +387,7 @@ mod tests {
         let made =
             synthesise(&committed("parameters/fta.toml"), Some("websites02-weibull"), &options)
                 .unwrap();
-        write(&path, &made).unwrap();
+        write(&path, &made, &|_| {}).unwrap();
         for name in ["websites02-week.csv", "websites02-week.meta.json"] {
             let expected = fs::read(committed("synthetic").join(name)).unwrap();
             assert!(fs::read(place.path().join(name)).unwrap() == expected, "{name}");
@@ -414,7 +423,7 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let path = place.path().join("a.parquet");
         let counts = Imported::Counts(hms_dataset::rates::CountSeries { counts: vec![1] });
-        assert!(write(&path, &counts).unwrap_err().to_string().contains(".txt"));
+        assert!(write(&path, &counts, &|_| {}).unwrap_err().to_string().contains(".txt"));
         assert!(!path.exists());
     }
 }

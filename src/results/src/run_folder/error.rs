@@ -3,6 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use hms_inputs::files::FileError;
 use polars::prelude::PolarsError;
 use thiserror::Error;
 
@@ -115,6 +116,12 @@ pub enum ResultsError {
         /// What the operating system says.
         source: io::Error,
     },
+}
+
+impl From<FileError> for ResultsError {
+    fn from(FileError { action, path, source }: FileError) -> Self {
+        ResultsError::Io { action, path, source }
+    }
 }
 
 impl ResultsError {

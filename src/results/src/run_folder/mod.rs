@@ -12,8 +12,8 @@
 //! reasons.parquet  slos.parquet  outages.parquet  alerts.parquet  changes.parquet
 //! ```
 //!
-//! **Contract.** A folder is written under a temporary name beside its place and renamed when it is
-//! complete; a process that dies leaves the place as it was. Reading checks every size and digest,
+//! **Contract.** A new folder is written under a temporary name beside its place and renamed when it
+//! is complete. In one that exists, all files are written first, and then renamed. Reading checks every size and digest,
 //! so a folder that was cut off, by a crash of the machine or by a copy, is refused. Files are the
 //! same, byte for byte, for the same inputs and version. Nothing is overwritten but older results.
 //! Columns are defined in one place ([`Table::columns`]).
@@ -29,6 +29,7 @@ mod read;
 mod reasons;
 mod schema;
 mod trace;
+mod upgrade;
 mod write;
 
 #[cfg(test)]
@@ -46,11 +47,12 @@ pub use parquet::{Role, TableWriter};
 pub use place::followed;
 pub use place::{check_place, check_writable};
 pub use read::is_within;
-pub use read::{Results, read, with_later_columns};
+pub use read::{Results, read};
 pub use reasons::{NamedReason, reasons_of};
 pub use schema::{ColumnDefinition, ColumnKind, SCHEMA_VERSION, Table, reference};
-pub use write::Partial;
+pub use upgrade::with_later_columns;
 pub use write::write;
+pub use write::{Partial, edited_file};
 
 /// Version of the folder's layout and of its manifest.
 pub const FORMAT_VERSION: u32 = 1;

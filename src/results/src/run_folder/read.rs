@@ -9,6 +9,7 @@ use rayon::prelude::*;
 
 use super::manifest::{FileEntry, Manifest};
 use super::schema::Table;
+use super::upgrade::with_later_columns;
 use super::{CHUNKS, FORMAT_VERSION, MANIFEST, ResultsError};
 
 /// A results folder.
@@ -155,34 +156,6 @@ impl Results {
 pub fn is_within(path: &str) -> bool {
     !path.is_empty()
         && Path::new(path).components().all(|part| matches!(part, Component::Normal(_)))
-}
-
-/// A table that was written before some of its columns existed has no values there.
-///
-/// # Errors
-/// If the frame has other columns in place of those of the table.
-pub fn with_later_columns(mut frame: DataFrame, table: Table) -> PolarsResult<DataFrame> {
-    let columns = table.columns();
-    let unknown: Vec<_> = columns
-        .iter()
-        .filter(|column| column.optional && frame.column(column.name).is_err())
-        .collect();
-    if unknown.is_empty() {
-        return Ok(frame);
-    }
-    for column in unknown {
-        frame.with_column(Column::full_null(
-            column.name.into(),
-            frame.height(),
-            &column.kind.dtype(),
-        ))?;
-    }
-    // Unknown columns, and missing ones that must have values, are reported by the comparison of
-    // schemas.
-    match frame.width() == columns.len() {
-        true => frame.select(columns.iter().map(|column| column.name)),
-        false => Ok(frame),
-    }
 }
 
 #[derive(serde::Deserialize)]

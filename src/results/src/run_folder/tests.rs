@@ -241,8 +241,7 @@ fn nothing_but_results_is_replaced() {
 }
 
 #[test]
-fn what_was_added_to_results_stays_when_the_same_run_is_written_again_and_goes_with_those_of_another()
- {
+fn what_was_added_to_results_stays_when_the_same_run_or_another_is_written() {
     let inputs = fixture::inputs(1);
     let (place, folder) = written(&inputs);
     fs::create_dir(folder.join("plots")).unwrap();
@@ -253,7 +252,7 @@ fn what_was_added_to_results_stays_when_the_same_run_is_written_again_and_goes_w
     assert_eq!(fs::read_to_string(folder.join(SCENARIO)).unwrap(), inputs.scenario_text());
     let other = fixture::inputs(2);
     write(&folder, &other, &fixture::run(&other), &Build::default()).unwrap();
-    assert!(!folder.join("plots").exists());
+    assert_eq!(fs::read_to_string(folder.join("plots/timeline.svg")).unwrap(), "picture");
     assert_eq!(names(place.path()), ["a"]);
 }
 

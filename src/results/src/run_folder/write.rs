@@ -2,16 +2,18 @@
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use hms_inputs::files::{self, Replacement};
 use hms_inputs::{Inputs, detail_name};
 use hms_sim::kernel::CHUNK_EVENTS;
 use hms_trial::Outcome;
 
 use super::followed;
 use super::frames::{TRACE_ROWS, events, frame};
+use super::integrity::check;
 use super::manifest::{Build, FileEntry, Manifest, SideFileEntry, TableEntry};
 use super::parquet::TableWriter;
 use super::schema::{SCHEMA_VERSION, Table};
@@ -20,9 +22,8 @@ use super::{CHUNKS, FORMAT_VERSION, MANIFEST, ResultsError, SCENARIO, SIDE_FILES
 /// Temporary folders of killed processes are removed when they are older than this: a day.
 const LEFTOVERS_AFTER: Duration = Duration::from_secs(24 * 3600);
 
-/// Writes the results of a run to `folder`, whose parents are made. Older results there are
-/// replaced. Where they are of the same run, what was added to them since, such as pictures, is
-/// kept. A symbolic link stays, and its folder gets the results.
+/// Writes the results of a run to `folder`, whose parents are made. The files of older results there
+/// are replaced, and all others stay. A symbolic link stays, and its folder gets the results.
 ///
 /// # Errors
 /// [`ResultsError::Occupied`] if `folder` exists, is not empty and does not hold a run; otherwise
@@ -35,8 +36,13 @@ pub fn write(
 ) -> Result<Manifest, ResultsError> {
     let folder = &followed(folder);
     refuse_occupied(folder)?;
-    let partial = Partial::beside(folder)?;
-    let mut writer = FolderWriter { folder: &partial.path, files: Vec::new() };
+    let earlier = stored_files(folder);
+    // A new folder gets its name when it is whole. One that exists may have the user's files, so it
+    // stays in its place.
+    let partial = (!holds_run(folder)).then(|| Partial::beside(folder)).transpose()?;
+    let place = partial.as_ref().map_or(folder, |partial| &partial.path);
+
+    let mut writer = FolderWriter { folder: place, files: Vec::new(), written: Vec::new() };
     writer.bytes(SCENARIO, inputs.scenario_text().as_bytes())?;
     writer.bytes(STACK, inputs.stack_text().as_bytes())?;
     let side_files = writer.side_files(inputs)?;
@@ -73,8 +79,36 @@ pub fn write(
     let mut text = serde_json::to_string_pretty(&manifest).expect("a manifest is JSON");
     text.push('\n');
     writer.bytes(MANIFEST, text.as_bytes())?;
-    partial.put_in_place(folder, &manifest)?;
+    writer.written.into_iter().try_for_each(Replacement::finish)?;
+
+    if let Some(partial) = partial {
+        partial.put_in_place(folder)?;
+    }
+    let is_current = |entry: &FileEntry| manifest.files.iter().any(|file| file.path == entry.path);
+    for entry in earlier.iter().filter(|entry| !is_current(entry) && check(folder, entry).is_ok()) {
+        files::remove(&folder.join(&entry.path))?;
+    }
     Ok(manifest)
+}
+
+/// The files that the manifest of a run's folder lists within it.
+fn stored_files(folder: &Path) -> Vec<FileEntry> {
+    let text = fs::read_to_string(folder.join(MANIFEST)).unwrap_or_default();
+    let mut files = Manifest::parse(&text).map(|manifest| manifest.files).unwrap_or_default();
+    files.retain(|file| {
+        Path::new(&file.path).components().all(|part| matches!(part, Component::Normal(_)))
+    });
+    files
+}
+
+/// The first input file in a run's folder that differs from what was written there.
+pub fn edited_file(folder: &Path) -> Option<PathBuf> {
+    let is_edited = |entry: &FileEntry| {
+        let is_input =
+            [SCENARIO, STACK, SIDE_FILES].iter().any(|name| entry.path.starts_with(name));
+        is_input && matches!(check(folder, entry), Err(ResultsError::Damaged { .. }))
+    };
+    stored_files(folder).into_iter().find(is_edited).map(|entry| folder.join(entry.path))
 }
 
 /// Refuses a folder that is neither empty nor holds the results of a run.
@@ -100,23 +134,19 @@ fn holds_run(folder: &Path) -> bool {
 struct FolderWriter<'a> {
     folder: &'a Path,
     files: Vec<FileEntry>,
+    /// They get their names when all are written, the manifest last.
+    written: Vec<Replacement>,
 }
 
 impl FolderWriter<'_> {
     fn bytes(&mut self, name: &str, bytes: &[u8]) -> Result<(), ResultsError> {
-        let path = self.folder.join(name);
-        fs::write(&path, bytes).map_err(ResultsError::io("write", &path))?;
+        self.written.push(Replacement::with_content(&self.folder.join(name), bytes)?);
         let blake3 = blake3::hash(bytes).to_hex().to_string();
         self.files.push(FileEntry { path: name.to_owned(), bytes: bytes.len() as u64, blake3 });
         Ok(())
     }
 
     fn side_files(&mut self, inputs: &Inputs) -> Result<Vec<SideFileEntry>, ResultsError> {
-        if inputs.files().is_empty() {
-            return Ok(Vec::new());
-        }
-        let folder = self.folder.join(SIDE_FILES);
-        fs::create_dir(&folder).map_err(ResultsError::io("make", &folder))?;
         let mut entries = Vec::new();
         for (position, file) in inputs.files().iter().enumerate() {
             // Two files of different folders may have one name.
@@ -135,9 +165,12 @@ impl FolderWriter<'_> {
     ) -> Result<TableEntry, ResultsError> {
         let name = table.file();
         let path = self.folder.join(&name);
-        let file = File::create(&path).map_err(ResultsError::io("write", &path))?;
-        let mut sink =
-            Digesting { file: BufWriter::new(file), digest: blake3::Hasher::new(), bytes: 0 };
+        let replacement = Replacement::begin(&path)?;
+        let mut sink = Digesting {
+            file: BufWriter::new(replacement.file()),
+            digest: blake3::Hasher::new(),
+            bytes: 0,
+        };
         let trace = &outcome.recorder.trace;
         let parallel = table == Table::Events && trace.len() > TRACE_ROWS;
         let rows = (|| {
@@ -158,6 +191,9 @@ impl FolderWriter<'_> {
             bytes: sink.bytes,
             blake3: sink.digest.finalize().to_hex().to_string(),
         });
+        drop(sink);
+        self.written.push(replacement);
+
         let sorted_by = table.sorted_by().iter().map(|&column| column.to_owned()).collect();
         Ok(TableEntry { name: table.name().to_owned(), path: name, rows, sorted_by })
     }
@@ -176,13 +212,13 @@ fn last_part(name: &str) -> String {
 }
 
 /// A file, its digest and its size in one pass.
-struct Digesting {
-    file: BufWriter<File>,
+struct Digesting<'a> {
+    file: BufWriter<&'a File>,
     digest: blake3::Hasher,
     bytes: u64,
 }
 
-impl Write for Digesting {
+impl Write for Digesting<'_> {
     fn write(&mut self, buffer: &[u8]) -> io::Result<usize> {
         let written = self.file.write(buffer)?;
         self.digest.update(&buffer[..written]);
@@ -215,26 +251,16 @@ impl Partial {
         Ok(Partial { path })
     }
 
-    fn put_in_place(self, folder: &Path, manifest: &Manifest) -> Result<(), ResultsError> {
-        let aside = unique_sibling(folder, "replaced");
-        let replaces = match fs::rename(folder, &aside) {
-            Ok(()) => true,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => false,
-            Err(error) => return Err(ResultsError::io("put aside", folder)(error)),
-        };
-        if let Err(error) = fs::rename(&self.path, folder) {
-            if replaces {
-                fs::rename(&aside, folder).map_err(ResultsError::io("put back", folder))?;
+    /// Gives it the name of a folder that is missing or empty.
+    fn put_in_place(self, folder: &Path) -> Result<(), ResultsError> {
+        let rename = || {
+            if let Ok(empty) = fs::metadata(folder) {
+                fs::set_permissions(&self.path, empty.permissions())?;
+                fs::remove_dir(folder)?;
             }
-            return Err(ResultsError::io("put in place", folder)(error));
-        }
-        if replaces {
-            keep_additions(&aside, folder, manifest)
-                .map_err(ResultsError::io("keep what was added to", &aside))?;
-            fs::remove_dir_all(&aside)
-                .map_err(ResultsError::io("remove the older results", &aside))?;
-        }
-        Ok(())
+            fs::rename(&self.path, folder)
+        };
+        rename().map_err(ResultsError::io("put in place", folder))
     }
 }
 
@@ -244,25 +270,6 @@ impl Drop for Partial {
         // otherwise, the earlier error is the one to report.
         let _ = fs::remove_dir_all(&self.path);
     }
-}
-
-/// Moves what hms did not write from older results of the same run to the new ones.
-fn keep_additions(older: &Path, newer: &Path, manifest: &Manifest) -> io::Result<()> {
-    let text = fs::read_to_string(older.join(MANIFEST)).unwrap_or_default();
-    let stored = Manifest::parse(&text).ok();
-    let same = |stored: &Manifest| {
-        (&stored.run_id, &stored.trace_hash) == (&manifest.run_id, &manifest.trace_hash)
-    };
-    let Some(stored) = stored.filter(same) else { return Ok(()) };
-    for entry in fs::read_dir(older)? {
-        let name = entry?.file_name();
-        let written =
-            stored.files.iter().any(|file| Path::new(&file.path).iter().next() == Some(&name));
-        if !written && !newer.join(&name).exists() {
-            fs::rename(older.join(&name), newer.join(&name))?;
-        }
-    }
-    Ok(())
 }
 
 /// The folder in which a path stands.
@@ -289,10 +296,10 @@ pub(super) fn unique_sibling(folder: &Path, state: &str) -> PathBuf {
 /// ignored.
 fn remove_leftovers(folder: &Path) {
     let Ok(entries) = fs::read_dir(parent(folder)) else { return };
-    let prefixes = [prefix(folder, "partial"), prefix(folder, "replaced")];
+    let prefix = prefix(folder, "partial");
     for entry in entries.flatten() {
         let name = entry.file_name();
-        let ours = prefixes.iter().any(|prefix| name.to_string_lossy().starts_with(prefix));
+        let ours = name.to_string_lossy().starts_with(&prefix);
         let age = entry
             .metadata()
             .and_then(|metadata| metadata.modified())

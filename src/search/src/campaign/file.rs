@@ -254,15 +254,15 @@ pub(crate) enum AlgorithmName {
     Guided,
     /// NSGA-II with removal of the least hypervolume contributors, with operators for mixed
     /// genomes.
-    #[serde(rename = "nsga2", alias = "nsga-two")]
+    #[serde(rename = "nsga2")]
     NsgaTwo,
     /// NSGA-III, with operators for mixed genomes.
-    #[serde(rename = "nsga3", alias = "nsga-three")]
+    #[serde(rename = "nsga3")]
     NsgaThree,
     /// SMS-EMOA on coordinates.
     SmsEmoa,
     /// SPEA2 on coordinates.
-    #[serde(rename = "spea2", alias = "spea-two")]
+    #[serde(rename = "spea2")]
     SpeaTwo,
     /// MOEA/D on coordinates, each objective measured by its span over the population; several
     /// objectives.
@@ -282,10 +282,10 @@ pub(crate) enum AlgorithmName {
     /// The same as (mu/2, lambda), which replaces all parents; one objective.
     StrategyComma,
     /// L-SHADE (differential evolution) on coordinates; one objective.
-    #[serde(rename = "l-shade", alias = "shade")]
+    #[serde(rename = "l-shade")]
     Shade,
     /// CMA-ES with restarts on coordinates; one objective.
-    #[serde(rename = "cma-es", alias = "cma")]
+    #[serde(rename = "cma-es")]
     Cma,
     /// Search along one coordinate after the other; one objective.
     Coordinates,
@@ -455,30 +455,9 @@ pub(crate) enum TopologyName {
 
 static SCHEMA: LazyLock<serde_json::Value> = LazyLock::new(hms_scenario::schema_of::<File>);
 
-/// Former keys of algorithms, each with its present key. They are accepted, but neither the
-/// reference nor error messages list them.
-pub(crate) const ALGORITHM_ALIASES: [(&str, &str); 5] = [
-    ("nsga-two", "nsga2"),
-    ("nsga-three", "nsga3"),
-    ("spea-two", "spea2"),
-    ("shade", "l-shade"),
-    ("cma", "cma-es"),
-];
-
-static SCHEMA_WITH_ALIASES: LazyLock<serde_json::Value> = LazyLock::new(|| {
-    let mut schema = SCHEMA.clone();
-    let names = schema
-        .pointer_mut("/definitions/AlgorithmName/oneOf")
-        .and_then(serde_json::Value::as_array_mut);
-    let aliases = ALGORITHM_ALIASES
-        .map(|(alias, key)| serde_json::json!({ "description": format!("Alias of `{key}`."), "type": "string", "const": alias }));
-    names.expect("the schema lists the algorithms").extend(aliases);
-    schema
-});
-
 /// The JSON Schema (draft-07) of optimization campaigns.
 pub fn schema() -> serde_json::Value {
-    SCHEMA_WITH_ALIASES.clone()
+    SCHEMA.clone()
 }
 
 /// The format reference in Markdown: every key with its type, default and meaning.
@@ -523,15 +502,8 @@ pub(crate) fn algorithms() -> impl Iterator<Item = (&'static str, &'static str)>
 
 /// Reads the structure of a campaign; its meaning is checked when it is resolved.
 pub(crate) fn parse(text: &str) -> Result<File, Vec<Problem>> {
-    let schema = if uses_algorithm_alias(text) { &SCHEMA_WITH_ALIASES } else { &SCHEMA };
-    hms_scenario::check_shape(text, schema)?;
+    hms_scenario::check_shape(text, &SCHEMA)?;
     toml::from_str(text).map_err(|error| {
         vec![Problem::new("", error.message().trim().to_owned()).located(text, error.span())]
     })
-}
-
-fn uses_algorithm_alias(text: &str) -> bool {
-    let Ok(file) = text.parse::<toml::Table>() else { return false };
-    let key = file.get("search").and_then(|search| search.get("algorithm")?.as_str());
-    ALGORITHM_ALIASES.iter().any(|(alias, _)| Some(*alias) == key)
 }

@@ -16,7 +16,7 @@ use crate::goals::combination::NamedScenario;
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Frozen {
     name: String,
-    text: String,
+    pub(crate) text: String,
     scenarios: Vec<Scenario>,
     /// The first generation and the scenarios of each later phase.
     phases: Vec<(u64, Vec<Scenario>)>,

@@ -8,8 +8,7 @@
 //! baseline's real system, which `hms export` can write. The search tries a setting's usual values
 //! and those of the presets, and 13 more across a stated `reach` or range. The baseline's value
 //! stays possible, even outside a range. A trial that panics or exceeds its event budget fails only
-//! its candidate, but the baseline must run. Racing pays only with many seeds; `hms bench races`
-//! measures it.
+//! its candidate, but the baseline must run. Racing pays only with many seeds.
 
 pub(crate) mod compared;
 pub(crate) mod file;
@@ -28,7 +27,6 @@ pub use file::{reference, schema};
 pub(crate) use frozen::Frozen;
 use hms_inputs::effects::no_effect;
 use hms_inputs::input_files::{InputError, StackSource, read};
-use hms_inputs::moved::present_path;
 use hms_inputs::parameters::with_values;
 use hms_inputs::{Inputs, OF_STACK, Paths};
 use hms_machine::Seed;
@@ -382,7 +380,7 @@ fn load_scenarios(
     let overrides: Vec<(String, String)> =
         set.into_iter().map(|(path, value)| (path.clone(), value.get_ref().to_string())).collect();
     let load = |name: &Spanned<String>| {
-        let path = present_path(&folder.join(name.get_ref()));
+        let path = folder.join(name.get_ref());
         let inputs = Inputs::load(
             &Paths { scenario: &path, stack: None, overrides: &overrides },
             Seed(0),
@@ -407,7 +405,7 @@ fn presets_of(file: &File, folder: &Path, path: &Path) -> Result<Vec<Preset>, Ca
     };
     let mut found: Vec<Preset> = Vec::new();
     for name in named {
-        let path = present_path(&folder.join(name));
+        let path = folder.join(name);
         found.extend(if path.is_dir() {
             presets::load_folder(&path)?
         } else {

@@ -5,11 +5,9 @@
 //! |---|---|
 //! | [`variants`] | the `algorithms` of a campaign, over repetitions |
 //! | [`benchmark`] | any method on frozen problems, up to its verdict |
-//! | [`early_stopping`] | a search with and without its race |
 //! | `references` | a finished search with simple methods, and with a fresh one in each phase |
 
 pub mod benchmark;
-pub mod early_stopping;
 pub(crate) mod references;
 pub mod variants;
 

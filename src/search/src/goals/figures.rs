@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use hms_machine::statistics::average;
 use hms_machine::statistics::mean;
 use hms_study::outcomes::Impact;
 use hms_study::pooling::Observation;
@@ -137,9 +138,7 @@ impl Figures {
 
     /// The mean of each figure over one or more trials, without any losses.
     pub(crate) fn mean(trials: &[Figures]) -> Figures {
-        let mean = |figure: fn(&Figures) -> f64| {
-            trials.iter().map(figure).sum::<f64>() / trials.len() as f64
-        };
+        let mean = |figure: fn(&Figures) -> f64| average(trials.iter().map(figure));
         Figures {
             error_rate: mean(|trial| trial.error_rate),
             fallback_rate: mean(|trial| trial.fallback_rate),

@@ -5,6 +5,7 @@ use hms_evolve::proof::bootstrap::{Bootstrap, Interval};
 use hms_evolve::run::Evaluation;
 use hms_machine::Seed;
 use hms_machine::format::four_digits_or_exponent;
+use hms_machine::statistics::average;
 use hms_study::trials::Measured;
 use hms_trial::Observable;
 
@@ -61,8 +62,7 @@ impl Goals {
         if self.constraints[place].probability.is_some() || margins.len() < 2 {
             return None;
         }
-        let statistic =
-            |rows: &[usize]| rows.iter().map(|&row| margins[row]).sum::<f64>() / rows.len() as f64;
+        let statistic = |rows: &[usize]| average(rows.iter().map(|&row| margins[row]));
         let mut rng = Rng::new(Seed(0).derive("evolve/missed", place as u64), 0);
         Bootstrap { confidence: 0.95, resamples: 2000 }.interval(margins.len(), statistic, &mut rng)
     }

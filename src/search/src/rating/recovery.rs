@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use hms_machine::Seed;
+use hms_machine::statistics::average;
 use hms_study::units::time_text;
 use hms_trial::Restoration;
 use serde::{Deserialize, Serialize};
@@ -184,9 +185,7 @@ impl Faults {
             names.entry(fault.label()).or_default().push(fault.phases);
         }
         let means = |all: &[[f64; 3]]| {
-            std::array::from_fn(|at| {
-                all.iter().map(|phases| phases[at]).sum::<f64>() / all.len() as f64
-            })
+            std::array::from_fn(|at| average(all.iter().map(|phases| phases[at])))
         };
         names.into_iter().map(|(name, all)| (name.to_owned(), means(&all))).collect()
     }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::campaign::variant::Variant;
 use crate::plan::SearchPlan;
 
-const METHOD_FILE: &str = "method.json";
+pub(crate) const METHOD_FILE: &str = "method.json";
 /// The file with the date. It is the only one that differs between two runs of the same search.
 pub const DATE_FILE: &str = "started.txt";
 

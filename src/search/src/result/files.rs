@@ -5,13 +5,16 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use hms_inputs::files::{self, FileError};
+use hms_inputs::ledger::{LEDGER, Ledger};
 use hms_results::markdown::{code, plain};
 use hms_results::plots::{Bars, Chart, Format, Tone, draw_bars, draw_chart};
 
+use super::about::{DATE_FILE, METHOD_FILE};
 use super::charts::{self, Charts};
 use super::recommendation::{RECOMMENDATION_FILE, Stored};
-use super::summary::{SUMMARY, Summary};
-use super::verdict_tables;
+use super::summary::Summary;
+use super::upgrade::SUMMARY;
+use super::{launch, sections, verdict_tables};
 use crate::genes::difference::Difference;
 use crate::genes::space::Changes;
 use crate::plan::SearchPlan;
@@ -23,8 +26,8 @@ use crate::stages::attack::StressTest;
 use crate::storage::tables::{
     CURVES, FAULTS, FOR_IOHANALYZER, FRONT, GENERATIONS, HISTORY, LEADERS, VERDICT,
 };
-use crate::storage::{BASE_STACK, EvolveError};
-use crate::stress::files::write_scenario;
+use crate::storage::{BASE_STACK, CAMPAIGN, EvolveError, SCENARIO_SEARCH, SEARCHES, TRIAL_LOG};
+use crate::stress::files::scenario_files;
 
 /// The file with the result as data.
 pub const RESULT_FILE: &str = "answer.json";
@@ -35,7 +38,7 @@ pub const WORST_FAULTS: &str = "stress/worst.toml";
 /// The name of the plot of where the time to restore service goes.
 const PHASES: &str = "phases";
 
-fn stack_path(folder: &Path, name: &str) -> PathBuf {
+pub(super) fn stack_path(folder: &Path, name: &str) -> PathBuf {
     folder.join(BEST).join(format!("{name}.toml"))
 }
 
@@ -56,7 +59,13 @@ fn plot_paths(folder: &Path) -> impl Iterator<Item = PathBuf> {
 
 /// Removes the results of an earlier search in the folder, and writes the baseline and the
 /// inputs from which the search can resume.
-pub(crate) fn begin(folder: &Path, plan: &SearchPlan) -> Result<(), FileError> {
+pub(crate) fn begin(
+    folder: &Path,
+    plan: &SearchPlan,
+    set_aside: &dyn Fn(&Path),
+) -> Result<(), FileError> {
+    let mut ledger = Ledger::of(folder);
+    let here = Path::new("");
     let results = [
         RESULT_FILE,
         RECOMMENDATION_FILE,
@@ -73,18 +82,44 @@ pub(crate) fn begin(folder: &Path, plan: &SearchPlan) -> Result<(), FileError> {
         LEADERS,
         FOR_IOHANALYZER,
     ]
-    .map(|file| folder.join(file));
-    for path in results
+    .map(PathBuf::from);
+    for name in results
         .into_iter()
-        .chain(plot_paths(folder))
-        .chain(point_paths(folder))
-        .chain([RECOMMENDED, CANDIDATE, SO_FAR].map(|name| stack_path(folder, name)))
+        .chain(plot_paths(here))
+        .chain(point_paths(here))
+        .chain([RECOMMENDED, CANDIDATE].map(|name| stack_path(here, name)))
+        .chain(sections::files(folder))
     {
-        files::remove(&path)?;
+        ledger.remove(&name)?;
     }
-    crate::result::sections::remove(folder)?;
-    super::launch::write(folder, plan)?;
-    files::replace(&folder.join(BASE_STACK), plan.inputs().stack_text().as_bytes())
+    files::remove(&stack_path(folder, SO_FAR))?;
+
+    launch::write(folder, plan)?;
+    ledger.replace(Path::new(BASE_STACK), plan.inputs().stack_text().as_bytes())?;
+    ledger.finish(set_aside)
+}
+
+/// Removes what [`begin`] and the start of a search have written, if the search has come no further.
+pub(crate) fn take_back(folder: &Path) {
+    if folder.join(GENERATIONS).exists()
+        || folder.join(SEARCHES).read_dir().is_ok_and(|mut searches| searches.next().is_some())
+    {
+        return;
+    }
+    // The refusal is the error to report.
+    for name in [
+        SCENARIO_SEARCH,
+        CAMPAIGN,
+        TRIAL_LOG,
+        BASE_STACK,
+        LEDGER,
+        launch::FILE,
+        METHOD_FILE,
+        DATE_FILE,
+    ] {
+        let _ = files::remove(&folder.join(name));
+    }
+    let _ = std::fs::remove_dir(folder.join(SEARCHES));
 }
 
 /// The files that points can have. Beside the front's, there are the winner and two second answers.
@@ -143,12 +178,14 @@ pub(crate) fn write(
     files::remove(&stack_path(folder, SO_FAR))?;
 
     match result.stress.as_ref().and_then(StressTest::worst) {
-        Some(finding) => write_scenario(
-            &folder.join(WORST_FAULTS),
-            &plan.faults,
-            &finding.injected,
-            &format!("../{BASE_STACK}"),
-        )?,
+        Some(finding) => {
+            let stack = format!("../{BASE_STACK}");
+            for (path, text) in
+                scenario_files(&folder.join(WORST_FAULTS), &plan.faults, &finding.injected, &stack)
+            {
+                files::replace(&path, text.as_bytes())?;
+            }
+        }
         None => files::remove(&folder.join(WORST_FAULTS))?,
     }
 
@@ -168,18 +205,52 @@ pub(crate) fn write(
 
     let mut report = markdown(plan, result) + &write_plots(folder, result)?;
     if let Some(study) = &result.study {
-        report += &crate::result::sections::sections(plan, study, &result.confirmation.seeds);
-        crate::result::sections::write(folder, plan, study)?;
+        report += &sections::sections(plan, study, &result.confirmation.seeds);
+        sections::write(folder, plan, study)?;
     }
     files::replace(&folder.join(REPORT), report.as_bytes())?;
 
-    files::replace(&folder.join(SUMMARY), Summary::of(plan, result).to_json().as_bytes())?;
+    files::remove(&folder.join(SUMMARY))?;
     let stored = serde_json::to_vec_pretty(&Stored::new(plan, result, recommended));
     files::replace(
         &folder.join(RECOMMENDATION_FILE),
         &stored.expect("texts and numbers are JSON"),
     )?;
-    Ok(files::replace(&folder.join(RESULT_FILE), format!("{:#}\n", result.to_json()).as_bytes())?)
+    Ok(files::replace(&folder.join(RESULT_FILE), answer_text(plan, result).as_bytes())?)
+}
+
+/// Whether a folder has this result, with the files that go with it.
+pub(crate) fn has(folder: &Path, plan: &SearchPlan, result: &SearchResult) -> bool {
+    let is_same = |answer: String| answer == answer_text(plan, result);
+    std::fs::read_to_string(folder.join(RESULT_FILE)).is_ok_and(is_same) && is_whole(folder)
+}
+
+/// Whether a folder has the files of a result that people and commands look for.
+pub(crate) fn is_whole(folder: &Path) -> bool {
+    marks().iter().all(|mark| folder.join(mark).is_file()) && folder.join(REPORT).is_file()
+}
+
+/// Gives a draft the recommendation that the user has edited in its folder. Returns the marks that
+/// are left to publish.
+pub(crate) fn keep_edited_recommendation(
+    folder: &Path,
+    draft: &Path,
+) -> Result<Vec<PathBuf>, FileError> {
+    let mut marks = Vec::from(marks());
+    if Ledger::of(folder).is_edited(&marks[0]) {
+        let name = marks.remove(0);
+        let edited = std::fs::read(folder.join(&name)).map_err(FileError::new("read", &name))?;
+        files::replace(&draft.join(name), &edited)?;
+    }
+    Ok(marks)
+}
+
+fn answer_text(plan: &SearchPlan, result: &SearchResult) -> String {
+    let mut answer = result.to_json();
+    if let Some(summary) = Summary::of(plan, result) {
+        answer["against_presets"] = serde_json::json!(summary);
+    }
+    format!("{answer:#}\n")
 }
 
 /// Draws the charts from the tables, in place of those of an earlier pick. Returns the lines that show
@@ -268,7 +339,7 @@ fn markdown(plan: &SearchPlan, result: &SearchResult) -> String {
 
     if let [header, rows @ ..] = result.front_table().as_slice() {
         text += "\n## Pareto front on validation seeds\n\n";
-        text += &crate::result::sections::table(header.clone(), rows.iter().cloned());
+        text += &sections::table(header.clone(), rows.iter().cloned());
         for point in &result.front {
             let changes: Vec<_> = point.changes.iter().map(|change| plain(&change.text)).collect();
             let _ = write!(text, "\n{}. {}\n", point.point, changes.join("; "));

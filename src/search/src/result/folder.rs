@@ -11,8 +11,9 @@ use hms_trial::ObjectiveKind;
 use serde::Deserialize;
 
 use super::files::RESULT_FILE;
-pub use super::measured::check_stack_file;
 use super::recommendation::{Stored, Verdict};
+use super::upgrade;
+pub use super::upgrade::{check_stack_file, has_ended};
 pub use crate::genes::difference::with_overrides;
 use crate::goals::RELATIVE_UNIT;
 use crate::goals::objective::Objective;
@@ -141,48 +142,7 @@ pub struct Findings {
     /// What depends on assumed values and faults, if the seeds draw any.
     #[serde(default)]
     pub family: Option<Family>,
-    p: f64,
-}
-
-impl Findings {
-    /// Adds what the results of release 0.3 lack. They have one of two objectives.
-    fn upgrade(&mut self, stored: &Stored) {
-        let objective = stored.objective.clone();
-        let scenario = &self.conditions[0];
-        let [baseline, optimized] = [&scenario.baseline, &scenario.optimized].map(|figures| {
-            if objective == Objective::slo_excess() {
-                figures.slo_excess
-            } else {
-                figures.error_rate
-            }
-        });
-        let improvement = self.improvement;
-        let p = self.p;
-        let finding = stored.verdict.finding;
-        self.objectives = vec![Outcome {
-            objective,
-            baseline,
-            optimized,
-            censored: [false; 2],
-            improvement,
-            p,
-            finding,
-        }];
-        let changes = self.changes.clone();
-        let winner = Point {
-            bounds: Vec::new(),
-            point: 1,
-            values: vec![optimized],
-            chosen: true,
-            changes,
-            setback: None,
-            second_replicas: None,
-        };
-        self.front = Vec::from_iter((!self.changes.is_empty()).then_some(winner));
-        self.front_baseline = vec![baseline];
-        self.misses_slos = scenario.optimized.slo_excess > 0.0;
-        self.request.allow_duplicate_writes = stored.allows_duplicates;
-    }
+    pub(super) p: f64,
 }
 
 /// A search that has ended, as its folder keeps it.
@@ -309,15 +269,7 @@ impl StoredResult {
             return Err(unreadable("it has no `conditions`".to_owned()));
         }
         let (mut stored, inputs) = Stored::read(folder)?;
-        // The figures are worth showing even if the folder no longer has the measured values.
-        let correction = stored.restore_measured(folder).unwrap_or_default();
-        stored.verdict.warnings.extend(correction);
-        if let Some(family) = &findings.family {
-            findings.effort.earlier_verdicts = family.earlier_verdicts;
-        }
-        if findings.objectives.is_empty() {
-            findings.upgrade(&stored);
-        }
+        upgrade::result(folder, &mut findings, &mut stored);
         let recovery = read_recovery(folder)?;
         let Stored { verdict, changes: overrides, .. } = stored;
         Ok(Some(StoredResult { inputs, verdict, overrides, findings, recovery }))

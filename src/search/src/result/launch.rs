@@ -18,7 +18,9 @@ use crate::plan::request::Request;
 use crate::plan::{SearchError, SearchPlan};
 use crate::storage::no_recommendation::NoRecommendation;
 
-const FILE: &str = "launch.json";
+use super::upgrade;
+
+pub(crate) const FILE: &str = "launch.json";
 
 /// The inputs of a search.
 #[derive(Clone, Debug)]
@@ -50,24 +52,31 @@ struct StoredLaunch {
 }
 
 impl Launch {
-    /// Reads a folder; `None` for some searches of earlier releases.
+    /// Reads a folder; `None` if it has neither inputs nor a result.
     ///
     /// # Errors
     /// [`NoRecommendation::Unreadable`].
     pub fn read(folder: &Path) -> Result<Option<Launch>, NoRecommendation> {
         let path = folder.join(FILE);
-        let launch = path.is_file().then(|| Launch::of_file(&path)).transpose();
+        if !path.is_file() {
+            return upgrade::launch(folder);
+        }
+        let launch = Launch::of_file(&path).map(Some);
         launch.map_err(|error| NoRecommendation::Unreadable { path, cause: error.to_string() })
     }
 
     fn of_file(path: &Path) -> Result<Launch, Box<dyn std::error::Error>> {
-        let stored: StoredLaunch = serde_json::from_slice(&fs::read(path)?)?;
+        let mut stored: StoredLaunch = serde_json::from_slice(&fs::read(path)?)?;
+        upgrade::request(&mut stored.request);
         let files =
             stored.files.into_iter().map(|(name, content)| SideFile { name, content }).collect();
         let texts = Texts { scenario: stored.scenario, files, stack: stored.stack };
         let inputs = Inputs::from_texts(texts, Seed(stored.seed.parse()?), Detail::Changes)?;
         Ok(Launch {
-            campaign: stored.campaign.map(|frozen| frozen.thaw(&inputs)).transpose()?,
+            campaign: stored
+                .campaign
+                .map(|frozen| upgrade::campaign(frozen).thaw(&inputs))
+                .transpose()?,
             inputs,
             baseline: stored.baseline,
             request: stored.request,

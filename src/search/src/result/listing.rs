@@ -11,13 +11,13 @@ use serde::Deserialize;
 
 use super::about::About;
 use super::files::RESULT_FILE;
-use super::folder::StoredResult;
+use super::folder::{StoredResult, has_ended};
 use super::launch::{self, Launch};
 use super::summary::Summary;
 use crate::campaign::variant::Variant;
 use crate::goals::objective::Objective;
 use crate::stages::verdict::{Finding, Outcome};
-use crate::storage::tables::{FRONT, GENERATIONS, HISTORY, LEADERS};
+use crate::storage::tables::{GENERATIONS, HISTORY, LEADERS};
 use crate::storage::{SCENARIO_SEARCH, SEARCHES, TRIAL_LOG};
 
 /// The last bytes of every whole Parquet file.
@@ -124,8 +124,6 @@ impl Listed {
             listed.system.clone_from(&launch.inputs.scenario().name);
             listed.method = launch.request.method();
             listed.seed = Some(launch.inputs.seed().0);
-        } else if let Ok(Some(result)) = StoredResult::read(folder) {
-            listed.system.clone_from(&result.inputs.scenario().name);
         }
         Listed { date: listed.date.or_else(modified), ..listed }
     }
@@ -139,7 +137,7 @@ fn state(folder: &Path) -> Result<State, Box<dyn Error>> {
     }
 
     let has = |file: &str| folder.join(file).is_file();
-    let has_ended = has(RESULT_FILE) || (has(FRONT) && !has(SCENARIO_SEARCH));
+    let has_ended = has_ended(folder);
     for table in [GENERATIONS, HISTORY, LEADERS] {
         if has(table) || (has_ended && table != LEADERS) {
             check_end(&folder.join(table)).map_err(|cause| format!("{table}: {cause}"))?;
@@ -155,7 +153,7 @@ fn state(folder: &Path) -> Result<State, Box<dyn Error>> {
 
     let answer = match serde_json::from_slice(&fs::read(folder.join(RESULT_FILE))?) {
         Ok(answer) => answer,
-        // Earlier releases had other keys.
+        // Only the slower reader upgrades it.
         Err(_) => {
             let result = StoredResult::read(folder)?.ok_or("its result has gone")?;
             Answer { verdict: result.verdict.finding, objectives: result.findings.objectives }
@@ -173,7 +171,7 @@ fn state(folder: &Path) -> Result<State, Box<dyn Error>> {
     Ok(State::Ended(answer.objectives.first().cloned().map(held_out)))
 }
 
-/// The figures of a campaign of an earlier release.
+/// The figures of a search that has only its summary.
 fn of_summary(summary: &Summary) -> Option<HeldOut> {
     let value = |place: usize| *summary.contenders.get(place)?.values.first()?;
     let is_recommended =

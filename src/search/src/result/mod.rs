@@ -3,16 +3,14 @@
 pub(crate) mod about;
 pub mod charts;
 pub(crate) mod columns;
+mod edits;
 pub(crate) mod files;
-pub(crate) mod first_format;
 pub mod folder;
-pub(crate) mod inheritance;
 pub(crate) mod launch;
 pub mod listing;
-mod measured;
 pub(crate) mod recommendation;
 pub(crate) mod sections;
-pub(crate) mod summarize;
 pub mod summary;
 pub(crate) mod tables;
+pub(crate) mod upgrade;
 mod verdict_tables;

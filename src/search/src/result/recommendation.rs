@@ -18,7 +18,9 @@ use hms_trial::settings::Scope;
 use hms_trial::{Detail, parse_stack};
 use serde::{Deserialize, Serialize};
 
-use super::files::RESULT_FILE;
+use super::edits::edited_changes;
+use super::files::{RESULT_FILE, stack_path};
+use super::upgrade;
 use crate::campaign::settings::HELD_OUT_SEEDS;
 use crate::campaign::{Frozen, SearchCampaign};
 use crate::genes::difference::Difference;
@@ -31,6 +33,7 @@ use crate::plan::{METHOD, SearchError, SearchPlan};
 use crate::rating::trials::Trials;
 use crate::stages::answer::SearchResult;
 use crate::stages::answer::sentences::KEEP;
+use crate::stages::answer::study::RECOMMENDED;
 use crate::stages::guard::checks::review;
 use crate::stages::verdict::{Finding, Hearing};
 use crate::storage::no_recommendation::NoRecommendation;
@@ -55,7 +58,7 @@ pub(crate) struct Stored {
     baseline: String,
     /// The [`METHOD`] of the search; 0 if it is from before this was stored.
     #[serde(default)]
-    pub(super) method: u32,
+    pub(crate) method: u32,
     #[serde(default)]
     pub(crate) allows_duplicates: bool,
     /// See [`Criteria::second_replicas`].
@@ -71,7 +74,7 @@ pub(crate) struct Stored {
     pub(crate) size: Size,
     /// What the changes may make worse.
     #[serde(default)]
-    tolerance: Tolerance,
+    pub(crate) tolerance: Tolerance,
     /// The warning of the stress test, which an export does not repeat.
     #[serde(default)]
     under_stress: Option<String>,
@@ -104,9 +107,9 @@ pub struct Recommendation {
     pub parameters: Vec<String>,
     /// The verdict of the search.
     pub verdict: Verdict,
-    /// Whether that verdict comes from another model, and has to be measured again.
+    /// Whether that verdict is of another model or of other values, and has to be measured again.
     pub is_outdated: bool,
-    /// The values that an earlier release wrote in place of the measured ones, as a sentence.
+    /// Says so if these changes are not those that the search has written.
     pub correction: Option<String>,
     /// Whether the user has allowed changes that execute more writes twice.
     pub allows_duplicates: bool,
@@ -191,7 +194,8 @@ impl Stored {
         baseline: &Inputs,
         folder: &Path,
     ) -> Result<Option<SearchCampaign>, NoRecommendation> {
-        let campaign = self.campaign.take().map(|frozen| frozen.thaw(baseline)).transpose();
+        let campaign =
+            self.campaign.take().map(|frozen| upgrade::campaign(frozen).thaw(baseline)).transpose();
         let path = folder.join(RECOMMENDATION_FILE);
         campaign.map_err(|error| NoRecommendation::Unreadable { path, cause: error.to_string() })
     }
@@ -244,7 +248,19 @@ impl Recommendation {
     pub fn read(folder: &Path) -> Result<Recommendation, NoRecommendation> {
         NoRecommendation::check(folder)?;
         let (mut stored, inputs) = Stored::read(folder)?;
-        let correction = stored.restore_measured(folder)?;
+        let edited = edited_changes(folder, &stored.changes)?;
+        let is_edited = edited.is_some();
+        let correction = match edited {
+            Some(changes) => {
+                stored.changes = changes;
+                Some(
+                    "You have edited best/recommended.toml. This export has your values."
+                        .to_owned(),
+                )
+            }
+            None => (stored.restore_measured(folder)?)
+                .map(|differences| format!("{differences} This export has the measured ones.")),
+        };
         let campaign = stored.take_campaign(&inputs, folder)?;
         let objectives = [vec![stored.objective], stored.other_objectives].concat();
         let Stored { verdict, changes, allows_duplicates, .. } = stored;
@@ -260,8 +276,10 @@ impl Recommendation {
         }
 
         // In the stored text, the parameters of the whole stack come before the first override.
-        let path = folder.join(RECOMMENDATION_FILE);
-        let unreadable = |cause: String| NoRecommendation::Unreadable { path, cause };
+        let unreadable = |cause: String| match is_edited {
+            true => NoRecommendation::Edited { path: stack_path(folder, RECOMMENDED), cause },
+            false => NoRecommendation::Unreadable { path: folder.join(RECOMMENDATION_FILE), cause },
+        };
         let tables = changes.find("[[override]]").unwrap_or(changes.len());
         let parameters = changes[..tables].trim().lines().map(str::to_owned).collect();
         let stack = parse_stack(&changes[tables..])
@@ -286,7 +304,7 @@ impl Recommendation {
             tolerance: stored.tolerance,
             under_stress: stored.under_stress,
             verdict,
-            is_outdated: stored.method != METHOD,
+            is_outdated: is_edited || stored.method != METHOD,
             correction,
             allows_duplicates,
             folder: Some(folder.to_owned()),

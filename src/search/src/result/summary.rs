@@ -1,6 +1,5 @@
-//! The verdict of a finished search as data, for programs that show it: the winner beside the
-//! default and the presets on held-out seeds, what each change gained, and what is recommended. The
-//! report says the same, and more, in words.
+//! The verdict of a campaign as data, for programs that show it: the winner beside the default and
+//! the presets on held-out seeds. It is the key `against_presets` of the answer.
 
 use std::path::Path;
 
@@ -9,14 +8,14 @@ use hms_results::ResultsError;
 use hms_study::presets::DEFAULT;
 use serde::{Deserialize, Serialize};
 
-use super::first_format;
-use crate::REPORT;
+use super::files::RESULT_FILE;
+use super::upgrade;
 pub use crate::plan::change::Changed;
-use crate::stages::analysis::AblationStep;
-use crate::stages::analysis::contenders::BASE;
-
-/// File of the verdict in the folder of a search.
-pub const SUMMARY: &str = "verdict.json";
+use crate::plan::{KNEE, SearchPlan};
+use crate::stages::analysis::contenders::{BASE, Comparison, Contender};
+use crate::stages::answer::SearchResult;
+use crate::stages::answer::study::Study;
+use crate::stages::verdict::Finding;
 
 /// A verdict.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -36,7 +35,8 @@ pub struct Summary {
     pub chosen: usize,
     /// By objective, the place among the contenders of the best preset that meets every constraint.
     pub best_presets: Vec<Option<usize>>,
-    /// The path from the baseline to the winner, change by change.
+    /// The path from the baseline to the winner, change by change, unless the answer has the changes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<AblationRow>,
     /// The configuration to use.
     pub recommended: Option<Advice>,
@@ -100,30 +100,45 @@ pub struct Advice {
 }
 
 impl Summary {
-    /// As written in its file.
-    pub(crate) fn to_json(&self) -> String {
-        serde_json::to_string_pretty(self).expect("texts and finite numbers are JSON")
+    /// Summarizes a campaign that has ended; `None` for any other search.
+    pub(crate) fn of(plan: &SearchPlan, result: &SearchResult) -> Option<Summary> {
+        let study = result.study.as_ref().filter(|study| study.campaign.is_some())?;
+        let targets = &study.goals.targets;
+        Some(Summary {
+            campaign: plan.name(),
+            scenarios: plan
+                .scenarios_in(0)
+                .iter()
+                .map(|inputs| inputs.scenario().name.clone())
+                .collect(),
+            seeds: result.confirmation.seeds.len(),
+            objectives: targets
+                .iter()
+                .map(|target| Measure { name: target.name.clone(), unit: target.unit().to_owned() })
+                .collect(),
+            contenders: study.contenders.iter().map(|stack| Rated::of(study, stack)).collect(),
+            chosen: study.choices().len(),
+            best_presets: (0..targets.len()).map(|target| study.best_preset(target)).collect(),
+            changes: Vec::new(),
+            recommended: Some(Advice::of(result, study)),
+        })
     }
 
-    /// The verdict in the folder of a search; `None` if the search has not ended. The first release
-    /// wrote no [`SUMMARY`], so the verdict of its searches comes from their report.
+    /// The one in the folder of a search; `None` until it has ended, and unless it is a campaign.
     ///
     /// # Errors
-    /// [`ResultsError::Io`] if the file cannot be read or is not a verdict.
+    /// [`ResultsError::Io`] if its file is damaged.
     pub fn read(folder: &Path) -> Result<Option<Summary>, ResultsError> {
-        let path = folder.join(SUMMARY);
-        let text = match std::fs::read_to_string(&path) {
-            Ok(text) => text,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-                return Ok(std::fs::read_to_string(folder.join(REPORT))
-                    .ok()
-                    .and_then(|report| first_format::parse(&report)));
-            }
-            Err(error) => return Err(ResultsError::io("read", &path)(error)),
-        };
-        serde_json::from_str(&text)
-            .map(Some)
-            .map_err(|error| ResultsError::io("read", &path)(error.into()))
+        #[derive(Deserialize)]
+        struct Answer {
+            against_presets: Summary,
+        }
+
+        let bytes = std::fs::read(folder.join(RESULT_FILE)).unwrap_or_default();
+        match serde_json::from_slice::<Answer>(&bytes) {
+            Ok(answer) => Ok(Some(answer.against_presets)),
+            Err(_) => upgrade::summary(folder),
+        }
     }
 
     /// The contender against which the winner is judged. It follows the choices, and the default if
@@ -139,30 +154,43 @@ impl Summary {
     }
 }
 
+impl Rated {
+    fn of(study: &Study, contender: &Contender) -> Rated {
+        let value = |(at, target): (usize, &crate::Target)| {
+            let loss = contender.evaluation.objectives.get(at)?;
+            Some(target.shown(*loss)).filter(|value| value.is_finite())
+        };
+        Rated {
+            name: contender.name.clone(),
+            values: study.goals.targets.iter().enumerate().map(value).collect(),
+            missed: study.goals.missed(&contender.evaluation, &contender.measurements),
+            winner_gains: contender.challenges.iter().take(1).flatten().map(Gain::of).collect(),
+        }
+    }
+}
+
 impl Gain {
-    pub(crate) fn of(interval: Interval, shown: impl Fn(&Interval) -> bool) -> Option<Gain> {
-        let Interval { estimate, low, high } = interval;
-        let finite = [estimate, low, high].iter().all(|end| end.is_finite());
-        finite.then(|| Gain { share: estimate, low, high, shown: shown(&interval) })
+    fn of(comparison: &Comparison) -> Option<Gain> {
+        let Interval { estimate, low, high } = comparison.improvement?;
+        let is_finite = [estimate, low, high].iter().all(|end| end.is_finite());
+        is_finite.then(|| Gain { share: estimate, low, high, shown: comparison.is_significant() })
     }
 }
 
-impl AblationRow {
-    pub(crate) fn of(step: &AblationStep) -> AblationRow {
-        let apart = |interval: &Interval| interval.low > 0.0 || interval.high < 0.0;
-        let gains = step.gains.iter().map(|gain| Gain::of((*gain)?, apart)).collect();
-        AblationRow { parameters: vec![step.change.clone()], gains }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_damaged_verdict_is_refused_by_the_name_of_its_file() {
-        let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join(SUMMARY), "{ \"campaign\": ").unwrap();
-        assert!(Summary::read(folder.path()).unwrap_err().to_string().contains(SUMMARY));
+impl Advice {
+    /// What a campaign recommends: its winner if the gain is confirmed, or else the baseline.
+    pub fn of(result: &SearchResult, study: &Study) -> Advice {
+        let name = if result.is_confirmed() { KNEE } else { &study.baseline().name };
+        let reason = match result.confirmation.finding {
+            Finding::Confirmed | Finding::ConfirmedWithWarnings => {
+                "held-out seeds confirm the gain"
+            }
+            Finding::Inconclusive => "the difference is not significant on held-out seeds",
+            Finding::TooSmall => "the gain is too small to matter",
+            Finding::Worse => "the changes are significantly worse on held-out seeds",
+            Finding::NothingFound => "no candidate gained enough without doing harm elsewhere",
+        };
+        let warnings = [result.all_warnings(), study.harsh_warnings()].concat();
+        Advice { name: name.to_owned(), reason: reason.to_owned(), warnings }
     }
 }

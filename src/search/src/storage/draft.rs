@@ -9,8 +9,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use hms_inputs::files::FileError;
+use hms_inputs::ledger::Ledger;
 
-use super::{BEST, LOCK, TRIAL_LOG};
+use super::{BEST, LOCK, SO_FAR, TRIAL_LOG};
 
 const DRAFT: &str = ".draft";
 /// The folders in which a result has files.
@@ -44,25 +45,45 @@ impl<'a> Draft<'a> {
     }
 
     /// Gives the folder the files of the draft. The `marks` go first, and come back last in their order.
-    pub(crate) fn publish(self, marks: &[PathBuf]) -> Result<(), FileError> {
-        let differs = |name: &PathBuf| {
+    pub(crate) fn publish(
+        self,
+        marks: &[PathBuf],
+        set_aside: &dyn Fn(&Path),
+    ) -> Result<(), FileError> {
+        let has_changed = |name: &PathBuf| {
             let [old, new] = [self.folder, &self.path].map(|place| fs::read(place.join(name)).ok());
-            old != new && !marks.contains(name)
+            old != new
         };
+        let differs = |name: &PathBuf| has_changed(name) && !marks.contains(name);
         let to_move = |place: &Path| {
             let names = files_in(place).into_iter().filter(differs).chain(marks.iter().cloned());
             Vec::from_iter(names.filter(|name| place.join(name).is_file()))
         };
 
+        let mut leaving = to_move(self.folder);
+        let coming = to_move(&self.path);
+        let mut ledger = Ledger::of(self.folder);
+        // The best candidate so far is written too often to be recorded.
+        for name in leaving
+            .iter()
+            .filter(|name| has_changed(name) && name.file_stem() != Some(SO_FAR.as_ref()))
+        {
+            ledger.make_room(name)?;
+        }
+        leaving.retain(|name| self.folder.join(name).is_file());
+
         let aside = self.folder.join(DRAFT).join("earlier");
         let mut moves = Vec::new();
-        for name in to_move(self.folder).into_iter().rev() {
-            moves.push([self.folder, &aside].map(|place| place.join(&name)));
+        for name in leaving.iter().rev() {
+            moves.push([self.folder, &aside].map(|place| place.join(name)));
         }
-        for name in to_move(&self.path) {
-            moves.push([&self.path, self.folder].map(|place| place.join(&name)));
+        for name in &coming {
+            moves.push([&self.path, self.folder].map(|place| place.join(name)));
         }
-        move_all(&moves)
+        move_all(&moves)?;
+
+        coming.iter().for_each(|name| ledger.record(name));
+        ledger.finish(set_aside)
     }
 }
 
@@ -120,14 +141,16 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let folder = place.path();
         let names = ["answer.json", "report.md", "best/recommended.toml"];
-        names.iter().for_each(|name| replace(&folder.join(name), b"earlier").unwrap());
+        let mut ledger = Ledger::of(folder);
+        names.iter().for_each(|name| ledger.replace(Path::new(name), b"earlier").unwrap());
+        ledger.finish(&|_| {}).unwrap();
         fs::create_dir_all(folder.join("best/point-1.toml/in the way")).unwrap();
 
         let draft = Draft::of(folder).unwrap();
         for name in names.iter().chain(&["best/point-1.toml", "front.svg"]) {
             replace(&draft.path.join(name), b"next").unwrap();
         }
-        assert!(draft.publish(&["answer.json".into()]).is_err());
+        assert!(draft.publish(&["answer.json".into()], &|_| {}).is_err());
 
         assert_eq!(names.map(|name| fs::read(folder.join(name)).unwrap()), [b"earlier"; 3]);
         assert!(!folder.join("front.svg").exists() && !folder.join(DRAFT).exists());

@@ -10,7 +10,8 @@
 //! lock                held by the process that works here
 //! base.toml           the baseline, which gives every parameter that is not a gene
 //! best/so-far.toml     the best configuration while the search has not ended
-//! *.parquet  *.svg  best/*.toml  report.md  verdict.json
+//! *.parquet  *.svg  best/*.toml  report.md  answer.json
+//! .written            the digests by which the user's edits are known
 //! ```
 
 pub(crate) mod draft;
@@ -21,6 +22,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use hms_inputs::files::{self, FileError};
+use hms_inputs::ledger::Ledger;
 use hms_inputs::lock::Lock;
 use hms_results::{Build, ResultsError, check_writable};
 use hms_study::cache::{Cache, ProgramId};
@@ -30,6 +32,8 @@ use thiserror::Error;
 
 /// The folder of the stack files.
 pub const BEST: &str = "best";
+/// Name in it of the best configuration of a search that has not ended.
+pub const SO_FAR: &str = "so-far";
 pub(crate) const CAMPAIGN: &str = "campaign.toml";
 /// File of the baseline, from which candidates take everything that is not a gene.
 pub const BASE_STACK: &str = "base.toml";
@@ -222,6 +226,17 @@ impl Folder {
         Some(Folder { path: path.to_owned(), _lock: lock })
     }
 
+    /// Unlocks a folder that was made for a search, and removes it if nothing else is in it.
+    pub(crate) fn remove_if_empty(self) {
+        let Folder { path, _lock: lock } = self;
+        drop(lock);
+        let holds_only_lock =
+            |entries: fs::ReadDir| entries.flatten().all(|entry| entry.file_name() == LOCK);
+        if fs::read_dir(&path).is_ok_and(holds_only_lock) {
+            let _ = fs::remove_file(path.join(LOCK)).and_then(|()| fs::remove_dir(&path));
+        }
+    }
+
     /// Locks the folder for the search that `identity` stands for, and creates it if necessary.
     /// `campaign` is the text of its campaign.
     pub(crate) fn take(
@@ -229,6 +244,7 @@ impl Folder {
         campaign: Option<&str>,
         path: &Path,
         opening: Opening,
+        set_aside: &dyn Fn(&Path),
     ) -> Result<Folder, EvolveError> {
         let folder = path.to_owned();
         let has = |file: &str| path.join(file).is_file();
@@ -261,10 +277,14 @@ impl Folder {
         let Some(lock) = Lock::try_take(&lock).map_err(FileError::new("lock", &lock))? else {
             return Err(EvolveError::Busy { folder });
         };
+        files::remove_partials(path)?;
+
         if opening != Opening::Resume || !(begun || has(SCENARIO_SEARCH)) {
             FORMER_STATE.iter().try_for_each(|file| files::remove(&path.join(file)))?;
             if let Some(text) = campaign {
-                files::replace(&path.join(CAMPAIGN), text.as_bytes())?;
+                let mut ledger = Ledger::of(path);
+                ledger.replace(Path::new(CAMPAIGN), text.as_bytes())?;
+                ledger.finish(set_aside)?;
             }
             files::replace(&path.join(SCENARIO_SEARCH), identity.as_bytes())?;
         }

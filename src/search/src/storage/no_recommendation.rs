@@ -49,6 +49,18 @@ pub enum NoRecommendation {
         /// The command that writes the result again.
         command: String,
     },
+    /// The user has edited a stack file in a way that an export cannot follow.
+    #[error(
+        "{}: {}\n  fix: undo that edit. An export takes what you change in the `[[override]]` tables of \
+         best/recommended.toml",
+        path.display(), cause.trim_end()
+    )]
+    Edited {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong with it.
+        cause: String,
+    },
     /// The folder is damaged, or from a version without export.
     #[error(
         "{}: {cause}\n  fix: repeat the search's `hms evolve` command with --fresh",

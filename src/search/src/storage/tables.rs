@@ -1,8 +1,8 @@
 //! The names of the tables of a search, and how they are made and written.
 
-use std::fs::File;
 use std::path::Path;
 
+use hms_inputs::files::Replacement;
 use hms_inputs::parameters::number;
 use hms_results::{About, ResultsError, Role, write_frame};
 use hms_stack::Value;
@@ -98,13 +98,11 @@ impl Frame {
         let (columns, about): (Vec<Column>, Vec<About>) = self.columns.into_iter().unzip();
         let mut frame =
             DataFrame::new(self.rows, columns).expect("columns of one length with distinct names");
-        let partial = folder.join(format!(".{file}.partial"));
         let place = folder.join(file);
-        let sink = File::create(&partial).map_err(ResultsError::io("write", &partial))?;
+        let replacement = Replacement::begin(&place)?;
         let name = file.trim_suffix(".parquet");
-        write_frame(&sink, name, &mut frame, &about, sorted_by)
+        write_frame(replacement.file(), name, &mut frame, &about, sorted_by)
             .map_err(ResultsError::table(&place))?;
-        sink.sync_all().map_err(ResultsError::io("write", &partial))?;
-        std::fs::rename(&partial, &place).map_err(ResultsError::io("put in place", &place))
+        Ok(replacement.finish()?)
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use hms_inputs::Inputs;
 use hms_machine::Seed;
+use hms_machine::statistics::average;
 use hms_study::outcomes::{Reading, Size, Table};
 use serde::Serialize;
 
@@ -91,7 +92,7 @@ impl<'a> Probe<'a> {
 
     /// The mean error rate without faults.
     pub(super) fn usual_error_rate(&self) -> f64 {
-        self.calm.values().map(Reading::error_rate).sum::<f64>() / self.calm.len() as f64
+        average(self.calm.values().map(Reading::error_rate))
     }
 
     /// Whether enough requests succeed at the end of a run to detect a collapse.

@@ -2,9 +2,9 @@
 
 use std::fs;
 use std::io::ErrorKind;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use hms_inputs::files::{self, FileError};
+use hms_inputs::ledger::Ledger;
 use hms_results::plots::{Format, Tone, draw_chart};
 use toml::Value;
 
@@ -34,6 +34,7 @@ pub fn check_folder(folder: &Path) -> Result<(), StressError> {
 }
 
 /// Writes a result, in place of an earlier one in the folder.
+/// `set_aside` gets the new path of each of the user's files that was in its way.
 ///
 /// # Errors
 /// [`StressError::Foreign`] and [`StressError::File`].
@@ -41,36 +42,46 @@ pub fn write(
     folder: &Path,
     problem: &StressProblem,
     result: &StressResult,
+    set_aside: &dyn Fn(&Path),
 ) -> Result<(), StressError> {
     check_folder(folder)?;
+    let mut ledger = Ledger::of(folder);
     // It comes first, since it marks the folder as ours.
-    files::replace(&folder.join(RESULT), format!("{:#}\n", result.to_json()).as_bytes())?;
-    files::replace(&folder.join(STACK), problem.inputs().stack_text().as_bytes())?;
-    let path = |position| folder.join(StressResult::file_of(position));
+    ledger.replace(Path::new(RESULT), format!("{:#}\n", result.to_json()).as_bytes())?;
+    ledger.replace(Path::new(STACK), problem.inputs().stack_text().as_bytes())?;
+
+    let name_of = |position| PathBuf::from(StressResult::file_of(position));
     for (position, find) in result.finds.iter().enumerate() {
-        write_scenario(&path(position), &problem.space, &find.injected, STACK)?;
+        for (name, text) in
+            scenario_files(&name_of(position), &problem.space, &find.injected, STACK)
+        {
+            ledger.replace(&name, text.as_bytes())?;
+        }
     }
-    for earlier in (result.finds.len()..).map(path).take_while(|path| path.is_file()) {
-        files::remove(&earlier)?;
+    for earlier in
+        (result.finds.len()..).map(name_of).take_while(|name| folder.join(name).is_file())
+    {
+        ledger.remove(&earlier)?;
     }
+
     match &result.boundary {
         Some(boundary) => {
             let plot = draw_chart(&boundary.chart(&result.scenario), Format::Svg, Tone::Light);
-            files::replace(&folder.join(BOUNDARY), &plot)?;
+            ledger.replace(Path::new(BOUNDARY), &plot)?;
         }
-        None => files::remove(&folder.join(BOUNDARY))?,
+        None => ledger.remove(Path::new(BOUNDARY))?,
     }
-    Ok(())
+    Ok(ledger.finish(set_aside)?)
 }
 
-/// Writes the scenario with these faults and this `stack`. The files that it refers to are copied
-/// beside it.
-pub(crate) fn write_scenario(
+/// The paths and texts of the scenario with these faults and this `stack`, and of the copies of the
+/// files that it refers to.
+pub(crate) fn scenario_files(
     path: &Path,
     space: &FaultSpace,
     faults: &[Fault],
     stack: &str,
-) -> Result<(), FileError> {
+) -> Vec<(PathBuf, String)> {
     let mut file = space.file(faults, 1.0);
     file.insert("stack".to_owned(), stack.into());
     file.insert(
@@ -78,15 +89,17 @@ pub(crate) fn write_scenario(
         format!("What happens when {}.", space.clause(faults)).into(),
     );
     let mut file = Value::Table(file);
+
+    let mut files = Vec::new();
     for (position, side) in space.original.files().iter().enumerate() {
         let ending = Path::new(&side.name).extension().and_then(|ending| ending.to_str());
         let name = format!("data-{}.{}", position + 1, ending.unwrap_or("txt"));
         if rename(&mut file, &side.name, &name) {
-            files::replace(&path.with_file_name(name), side.content.as_bytes())?;
+            files.push((path.with_file_name(name), side.content.clone()));
         }
     }
-    let text = toml::to_string(&file).expect("a table is TOML");
-    files::replace(path, text.as_bytes())
+    files.push((path.to_owned(), toml::to_string(&file).expect("a table is TOML")));
+    files
 }
 
 /// Replaces a text wherever it is a value, and says whether it is one.

@@ -4,6 +4,7 @@
 use hms_evolve::Rng;
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
+use hms_machine::statistics::average;
 use hms_study::cache::Cache;
 use hms_study::outcomes::Table;
 use hms_study::trials::Step;
@@ -156,9 +157,7 @@ fn confirm(
         .filter_map(|(seed, damage)| Some((*seed, damage.filter(|damage| damage.has(effect))?)))
         .collect();
     let Some((seed, first)) = hits.first() else { return Ok(None) };
-    let mean = |figure: fn(&Damage) -> f64| {
-        hits.iter().map(|(_, damage)| figure(damage)).sum::<f64>() / hits.len() as f64
-    };
+    let mean = |figure: fn(&Damage) -> f64| average(hits.iter().map(|(_, damage)| figure(damage)));
     let space = probe.space;
     let inputs = space.inputs(&faults, 1.0)?;
     let scenario = inputs.scenario();

@@ -58,15 +58,3 @@ fn a_result_comes_with_that_of_the_baseline_on_the_same_seed() {
         "the base is not run again for itself, and asked for once a seed"
     );
 }
-
-#[test]
-fn former_keys_of_algorithms_are_still_accepted() {
-    let algorithm = |key: &str| {
-        let text =
-            CAMPAIGN.replace("population = 6", &format!("algorithm = \"{key}\"\npopulation = 6"));
-        Bench::new(&text).campaign().settings.algorithm
-    };
-    for (alias, key) in crate::campaign::file::ALGORITHM_ALIASES {
-        assert_eq!(algorithm(alias), algorithm(key), "{alias}");
-    }
-}

@@ -202,7 +202,7 @@ fn an_algorithm_for_several_objectives_is_refused_with_one() {
 fn an_algorithm_for_one_objective_is_refused_with_two() {
     let two = CAMPAIGN
         .replace("[\"cost\"]", "[\"cost\", \"goodput\"]")
-        .replace("population = 6", "algorithm = \"cma\"\npopulation = 6");
+        .replace("population = 6", "algorithm = \"cma-es\"\npopulation = 6");
     let bench = Bench::new(&two);
     let error = load(&bench.path("campaign.toml")).map(|_| ()).unwrap_err().to_string();
     assert!(error.contains("supports one objective only"), "{error}");

@@ -47,6 +47,7 @@ pub(super) fn options<'a>(out: &'a std::path::Path, build: &'a Build) -> SearchO
         build,
         watch: &|_| true,
         show: &|_| {},
+        set_aside: &|_| {},
     }
 }
 

@@ -6,15 +6,13 @@ use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use hms_inputs::input_files::read_stack;
-use hms_machine::Seed;
 use hms_results::{Build, Columns};
 use hms_study::trials::Step;
 
 use super::{Bench, CAMPAIGN};
-use crate::compare::early_stopping::{EarlyStoppingOptions, compare_early_stopping};
 use crate::plan::{SearchError, SearchPlan};
 use crate::result::folder::{History, StoredResult};
-use crate::result::summary::{SUMMARY, Summary};
+use crate::result::summary::Summary;
 use crate::stages::evolve::SearchEnd;
 use crate::{
     Baselines, EvolveError, FRONT, GENERATIONS, HISTORY, Opening, REPORT, RESULT_FILE,
@@ -57,6 +55,7 @@ fn run(
             build: &Build::default(),
             watch: &watch,
             show: &|_| {},
+            set_aside: &|_| {},
         },
     )
 }
@@ -91,7 +90,7 @@ const ONE_GENERATION: (&str, &str) = ("generations = 3", "generations = 1");
 const HEARTBEAT: (&str, &str) = (r#""health", "retry""#, r#""health.heartbeat""#);
 
 pub(crate) fn bytes(folder: &Path) -> Vec<Vec<u8>> {
-    [HISTORY, GENERATIONS, FRONT, REPORT, SUMMARY, RESULT_FILE, "best/knee.toml"]
+    [HISTORY, GENERATIONS, FRONT, REPORT, RESULT_FILE, "best/knee.toml"]
         .map(|name| fs::read(folder.join(name)).unwrap())
         .into()
 }
@@ -120,7 +119,7 @@ fn threads_interruptions_and_caches_change_nothing_and_a_stopped_search_can_be_u
 
     fs::remove_file(out.join("cells.bin")).unwrap();
     search(&campaign, &out, Opening::Fresh, 1, 0).unwrap_err();
-    assert!([FRONT, SUMMARY, "best/knee.toml"].iter().all(|file| !out.join(file).exists()));
+    assert!([FRONT, RESULT_FILE, "best/knee.toml"].iter().all(|file| !out.join(file).exists()));
 }
 
 #[test]
@@ -279,103 +278,8 @@ fn a_baseline_that_fails_is_refused_if_constraints_need_it() {
     {
         assert!(text.contains(part), "no `{part}` in {text}");
     }
-    let build = Build { version: "1".to_owned(), commit: None };
-    let master_seeds = [Seed(77)];
-    let options = EarlyStoppingOptions {
-        master_seeds: &master_seeds,
-        share: 0.3,
-        cells: None,
-        jobs: 2,
-        build: &build,
-        watch: &|_| true,
-        show: &|_, _, _| {},
-    };
-    let compared = compare_early_stopping(&bench.plan(), options).map(|_| ()).unwrap_err();
-    assert_matches!(
-        compared,
-        SearchError::Folder(EvolveError::BaseFails { master_seed: 77, .. }),
-        "{compared}"
-    );
     let pilot = crate::pilot(&bench.plan(), 2, &|_| true).unwrap_err();
     assert_matches!(&pilot, SearchError::Folder(EvolveError::PilotFails { reason, .. }) if reason.contains("1000 events"), "{pilot}");
-}
-
-#[test]
-#[ignore = "long"]
-fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
-    let bench = Bench::new(&CAMPAIGN.replace("most = 4", "most = 8"));
-    let cells = bench.path("stopping/cells.bin");
-    let build = Build { version: "1".to_owned(), commit: None };
-    let run_from = |master_seeds: &[Seed], share: f64, left: usize| {
-        let ended = AtomicUsize::new(0);
-        let watch = |step: Step| {
-            if let Step::Ended = step {
-                ended.fetch_add(1, Ordering::Relaxed);
-            }
-            ended.load(Ordering::Relaxed) < left
-        };
-        let cells = Some(cells.as_path());
-        let show = &|_, _, _| {};
-        let options = EarlyStoppingOptions {
-            master_seeds,
-            share,
-            cells,
-            jobs: 2,
-            build: &build,
-            watch: &watch,
-            show,
-        };
-        (compare_early_stopping(&bench.plan(), options), ended.into_inner())
-    };
-    let run = |left: usize| run_from(&[Seed(1), Seed(2)], 1.0, left);
-    assert_matches!(run(5).0, Err(SearchError::Folder(EvolveError::Interrupted)));
-    let (found, _) = run(usize::MAX);
-    let found = found.unwrap();
-    assert_eq!(
-        found.rounds.iter().map(|round| round.master_seed).collect::<Vec<_>>(),
-        [Seed(1), Seed(2)]
-    );
-    for round in &found.rounds {
-        // Every new candidate runs on eight seeds.
-        assert!(
-            round.complete.progress.trials >= 3 * 6 * 8 && round.complete.progress.generation == 3,
-            "{round:?}"
-        );
-        // With early stopping it takes more generations to spend as many trials, but for the seeds
-        // of one more candidate, and the search runs them.
-        assert!(
-            round.stopping.progress.trials + 8 > round.complete.progress.trials
-                && round.stopping.progress.generation > 3,
-            "{round:?}"
-        );
-        assert!(
-            round.stopping.loss().is_some()
-                && round.complete.loss().is_some()
-                && round.improvement.is_some()
-        );
-        assert!(
-            round.base >= round.stopping.loss(),
-            "what both began from loses no less: {round:?}"
-        );
-    }
-    assert!(found.times() <= 1.0 && found.improvement.is_some());
-    let (again, ran) = run(usize::MAX);
-    assert_eq!((again.unwrap().improvement, ran), (found.improvement, 0));
-    let of_one = |share: f64| run_from(&[Seed(1)], share, usize::MAX).0.unwrap();
-    assert_eq!(
-        of_one(1.0).improvement,
-        found.rounds[0].improvement,
-        "of one master seed no interval over master seeds is claimed"
-    );
-    let short = &of_one(0.3).rounds[0];
-    let long = &found.rounds[0];
-    assert_eq!(short.complete.progress.trials, long.complete.progress.trials);
-    assert!(
-        short.stopping.progress.trials >= short.complete.progress.trials * 3 / 10
-            && short.stopping.progress.trials < short.complete.progress.trials,
-        "{short:?}"
-    );
-    assert!(short.stopping.progress.generation < long.stopping.progress.generation, "{short:?}");
 }
 
 #[test]
@@ -384,17 +288,7 @@ fn a_file_that_is_no_log_of_trials_is_refused_and_left_as_it_is() {
     let letter = bench.path("letter.toml");
     let build = Build { version: "1".to_owned(), commit: None };
     fs::write(&letter, "dear").unwrap();
-    let master_seeds = [Seed(1)];
-    let options = EarlyStoppingOptions {
-        master_seeds: &master_seeds,
-        share: 1.0,
-        cells: Some(&letter),
-        jobs: 1,
-        build: &build,
-        watch: &|_| true,
-        show: &|_, _, _| {},
-    };
-    let error = compare_early_stopping(&bench.plan(), options).map(|_| ()).unwrap_err().to_string();
+    let error = crate::storage::open_log(Some(&letter), &build).map(drop).unwrap_err().to_string();
     assert!(
         error.contains("letter.toml is not a log of trials")
             && error.contains("choose another --cells"),

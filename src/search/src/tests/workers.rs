@@ -45,6 +45,7 @@ fn workers_run_all_trials_of_a_campaign_also_those_of_its_presets() {
         build: &Build::default(),
         watch: &|_| true,
         show: &|_| {},
+        set_aside: &|_| {},
     };
     let there = tune(&SearchPlan::of_campaign(&bench.campaign(), false).unwrap(), &options);
     assert_eq!(here.to_json(), there.unwrap().to_json());
@@ -90,6 +91,7 @@ fn a_search_whose_workers_die_resumes_and_ends_as_on_one_machine() {
             build: &Build::default(),
             watch: &|_| true,
             show: &|_| {},
+            set_aside: &|_| {},
         };
         tune(&plan, &options)
     };

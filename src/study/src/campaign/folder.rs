@@ -15,6 +15,7 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use hms_inputs::files::{Replacement, remove_partials};
 use hms_inputs::lock::Lock;
 use hms_inputs::seeds;
 use hms_inputs::shell::quoted;
@@ -208,6 +209,8 @@ impl Folder {
         let Some(lock) = Lock::try_take(&lock).map_err(ResultsError::io("lock", &lock))? else {
             return Err(SweepError::Busy { folder: path.to_owned() });
         };
+        remove_partials(path).map_err(ResultsError::from)?;
+
         let mut folder =
             Folder { path: path.to_owned(), build: build.clone(), _lock: lock, next_shard: 1 };
         folder.compare(campaign)?;
@@ -265,7 +268,7 @@ impl Folder {
         let shards = self.path.join(SHARDS);
         if self.path.join(MANIFEST).is_file() {
             // A process that was killed between writing the manifest and this line has left them.
-            remove(&shards)?;
+            self.remove_shards()?;
             let path = self.path.join(super::tables::RUNS);
             let help = "The folder was damaged after it was complete: start again with --fresh \
                 and another --out";
@@ -307,12 +310,23 @@ impl Folder {
             let entry = entry.map_err(ResultsError::io("look into", &folder))?;
             match entry.file_name().to_str().and_then(|name| name.parse().ok()) {
                 Some(number) => numbers.push(number),
-                None => remove(&entry.path())?,
+                None if is_shard(&entry) => remove(&entry.path())?,
+                None => {}
             }
         }
         numbers.sort_unstable();
         self.next_shard = numbers.last().map_or(1, |last| last + 1);
         Ok(numbers.into_iter().map(|number| folder.join(shard_name(number))).collect())
+    }
+
+    /// Removes the shards, and their folder unless the user has put something there.
+    fn remove_shards(&self) -> Result<(), SweepError> {
+        let folder = self.path.join(SHARDS);
+        for entry in fs::read_dir(&folder).into_iter().flatten().flatten().filter(is_shard) {
+            remove(&entry.path())?;
+        }
+        let _ = fs::remove_dir(folder);
+        Ok(())
     }
 
     /// Adds a batch of finished runs, completely or not at all.
@@ -361,7 +375,7 @@ impl Folder {
         }
         let manifest = self.manifest()?;
         check_table(&self.path.join(super::tables::RUNS))?;
-        remove(&self.path.join(SHARDS))?;
+        self.remove_shards()?;
         Ok(Some(manifest.results_hash))
     }
 
@@ -384,14 +398,12 @@ impl Folder {
         name: &str,
         write: impl FnOnce(&File) -> PolarsResult<()>,
     ) -> Result<FileEntry, SweepError> {
-        let partial = self.path.join(format!(".{name}.partial"));
         let place = self.path.join(name);
-        let file =
-            File::options().read(true).write(true).create(true).truncate(true).open(&partial);
-        let file = file.map_err(ResultsError::io("write", &partial))?;
-        write(&file).map_err(ResultsError::table(&place))?;
-        file.sync_all().map_err(ResultsError::io("write", &partial))?;
-        fs::rename(&partial, &place).map_err(ResultsError::io("put in place", &place))?;
+        let replacement = Replacement::begin(&place).map_err(ResultsError::from)?;
+        write(replacement.file()).map_err(ResultsError::table(&place))?;
+        // The shards are removed once these files are in place.
+        replacement.file().sync_all().map_err(ResultsError::io("write", &place))?;
+        replacement.finish().map_err(ResultsError::from)?;
         self.entry(name)
     }
 
@@ -433,7 +445,7 @@ impl Folder {
         self.write(MANIFEST, |mut file| {
             file.write_all(text.as_bytes()).map_err(PolarsError::from)
         })?;
-        remove(&self.path.join(SHARDS))
+        self.remove_shards()
     }
 
     fn manifest(&self) -> Result<Manifest, SweepError> {
@@ -534,6 +546,12 @@ pub(super) fn free_sibling(path: &Path) -> PathBuf {
     let name = path.file_name().map_or_else(|| "campaign".into(), |name| name.to_string_lossy());
     let sibling = |number: u32| path.with_file_name(format!("{name}-{number}"));
     (2..).map(sibling).find(|path| !path.exists()).expect("some name is free")
+}
+
+/// Whether it is a shard, whole or half-written.
+fn is_shard(entry: &fs::DirEntry) -> bool {
+    let name = entry.file_name();
+    name.to_string_lossy().trim_prefix("partial-").parse::<u32>().is_ok()
 }
 
 fn shard_name(number: u32) -> String {

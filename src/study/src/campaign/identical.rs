@@ -1,15 +1,16 @@
 //! Configurations of a campaign that do not differ in anything that happens: found before a run by
 //! what the stack and the scenario rule out, and afterwards by the trace hashes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hms_inputs::effects::{no_effect, warnings};
 
 use super::file::STACK;
 use super::{Campaign, Configuration};
 
-/// The configurations that get the whole pass, which takes milliseconds for each.
-const CHECKED_MAX: usize = 1_000;
+/// This many configurations all get the whole pass, which takes a millisecond for each. A later one
+/// gets it if it is the first with some scenario, case or value.
+const CHECKED_IN_FULL: usize = 1_000;
 
 /// Why settings of a campaign have no effect: one line for each parameter that varies, and the
 /// other [warnings] of its configurations.
@@ -37,7 +38,8 @@ pub fn without_effect(campaign: &Campaign) -> Vec<String> {
     }
 
     let mut places: BTreeMap<String, Vec<usize>> = BTreeMap::new();
-    for configuration in campaign.configurations.iter().take(CHECKED_MAX) {
+    let checked = to_check(campaign);
+    for configuration in &checked {
         for warning in warnings::of_inputs(configuration.inputs()) {
             places.entry(warning).or_default().push(configuration.index);
         }
@@ -48,19 +50,40 @@ pub fn without_effect(campaign: &Campaign) -> Vec<String> {
         let mut names = varying.iter().filter_map(|path| path.strip_prefix(STACK));
         names.any(|name| warning.starts_with(&format!("{name} has no effect")))
     };
-    let checked = campaign.configurations.len().min(CHECKED_MAX);
+    let is_sample = checked.len() < campaign.configurations.len();
     for (warning, places) in places.into_iter().filter(|(warning, _)| !is_told(warning)) {
         // A value that all configurations share is there for those in which it acts.
         let is_parameter =
             warning.split_once(' ').is_some_and(|(_, rest)| rest.starts_with("has no"));
         match places[..] {
-            _ if places.len() == checked => told.push(warning),
+            _ if places.len() == checked.len() => told.push(warning),
             _ if is_parameter => {}
+            [first, ..] if is_sample => {
+                told.push(format!("in configuration {first} and maybe later ones, {warning}"));
+            }
             [only] => told.push(format!("in configuration {only}, {warning}")),
             _ => told.push(format!("in {} configurations, {warning}", places.len())),
         }
     }
     told
+}
+
+/// The configurations whose warnings are looked for. They have every value of every axis.
+fn to_check(campaign: &Campaign) -> Vec<&Configuration> {
+    let mut seen = BTreeSet::new();
+    let mut checked = Vec::new();
+    for configuration in &campaign.configurations {
+        let place = (&configuration.scenario, &configuration.case);
+        let known = seen.len();
+        seen.insert((place, None));
+        let values =
+            configuration.settings.iter().map(|setting| (&setting.path, setting.value.to_string()));
+        seen.extend(values.map(|value| (place, Some(value))));
+        if checked.len() < CHECKED_IN_FULL || seen.len() > known {
+            checked.push(configuration);
+        }
+    }
+    checked
 }
 
 /// For each configuration, a digest of the trace hashes of its runs; `None` if one of them is

@@ -11,7 +11,7 @@ use super::file::SCENARIO;
 use super::rows::End;
 use super::{Campaign, Configuration, Setting};
 use crate::pooling::{Contrast, Observation, Pair, Pool};
-use crate::statistics::Estimate;
+use hms_evolve::proof::Estimate;
 
 /// The results of a campaign, as far as it has run.
 #[derive(Clone, Debug, PartialEq)]

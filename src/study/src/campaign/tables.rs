@@ -10,7 +10,7 @@ use super::rows::{self, End};
 use super::summary::Summary;
 use super::{Campaign, Run};
 use crate::expression::Value;
-use crate::statistics::Estimate;
+use hms_evolve::proof::Estimate;
 
 /// File of the table with one row per run.
 pub const RUNS: &str = "runs.parquet";

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use hms_inputs::Inputs;
 use hms_machine::Seed;
+use hms_machine::statistics::average;
 use hms_stack::Configuration;
 use hms_trial::judgement::{Figure, Occasion, Paired, Rise, Severity};
 use serde::{Deserialize, Serialize};
@@ -112,7 +113,7 @@ impl Judged {
         let all = self.cases.seeds.iter().zip(self.paired.rises(rise.figure, rise.entry));
         let (seeds, rises): (Vec<Seed>, Vec<f64>) =
             ranked(all, |(_, by)| *by).into_iter().take(count).unzip();
-        (Cases { seeds, ..self.cases.clone() }, rises.iter().sum::<f64>() / rises.len() as f64)
+        (Cases { seeds, ..self.cases.clone() }, average(rises.iter()))
     }
 }
 

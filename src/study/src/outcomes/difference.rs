@@ -13,6 +13,7 @@ use hms_evolve::proof::holm;
 use hms_evolve::proof::inversion::{SignFlips, Swaps};
 use hms_evolve::proof::paired::sign_flip;
 use hms_machine::Seed;
+use hms_machine::statistics::average;
 use hms_trial::judgement::{Paired, Rise};
 
 /// Significance level, after correction.
@@ -106,7 +107,7 @@ impl Question {
 /// The range that holds zero and every difference. A row is a difference and its unit, and each
 /// difference is divided by the mean of the units.
 fn span(rows: &[(f64, f64)]) -> [f64; 2] {
-    let unit = rows.iter().map(|(_, unit)| unit).sum::<f64>() / rows.len() as f64;
+    let unit = average(rows.iter().map(|(_, unit)| unit));
     let differences = || rows.iter().map(|(difference, _)| difference / unit);
     [differences().fold(0.0, f64::min), differences().fold(0.0, f64::max)]
 }

@@ -8,7 +8,7 @@
 use hms_machine::statistics::quantile;
 use hms_machine::{Purpose, Seed, Streams};
 
-use crate::statistics::quantile_interval;
+use hms_evolve::proof::quantile_interval;
 
 const RESAMPLES: u64 = 1_000;
 const RESAMPLE: Purpose = Purpose::named("scorecard/resample");

@@ -24,7 +24,7 @@ use hms_evolve::proof::bootstrap::Interval;
 use hms_machine::statistics::wilson_interval;
 use hms_trial::{Censoring, Figure, Missing, ObjectiveKind, Observable, Unit};
 
-use crate::statistics::{CONFIDENCE, Estimate, Pooling, errors};
+use hms_evolve::proof::{CONFIDENCE, Estimate, Pooling, errors};
 
 /// No event in a time T shows with 95 % confidence that their rate is below this / T: −ln 0.05,
 /// known as the rule of three.

@@ -26,8 +26,8 @@ use hms_stack::{Configuration, Tunable, Value, Visitor};
 use hms_trial::{Definition, ObjectiveKind};
 
 use crate::paired_comparison::{Better, Compared, against};
-use crate::statistics::Estimate;
 use crate::trials::{Measured, pool_of};
+use hms_evolve::proof::Estimate;
 
 pub use crate::objectives::named as objective;
 pub use causes::{Cause, causes};

@@ -9,9 +9,9 @@ use hms_machine::sort::SharedSort;
 use hms_trial::ObjectiveKind;
 
 use super::{DEFAULT, OFF, Preset};
-use crate::statistics::{CONFIDENCE, Estimate, estimate};
 use crate::trials::{Measured, met_by_all, value_of};
 use crate::verdict::{Judged, Target, TargetStatus, judge_mean};
+use hms_evolve::proof::{CONFIDENCE, Estimate, estimate};
 
 /// The loss beyond that of the best preset with which a stack still counts as no worse, as a share
 /// of all requests. No client sees such a difference, and without it equal stacks could never be

@@ -5,7 +5,7 @@ use hms_trial::{DEFINITIONS, ObjectiveKind, Observable};
 use polars::prelude::*;
 
 use crate::pooling::{Observation, Pool};
-use crate::statistics::Estimate;
+use hms_evolve::proof::Estimate;
 
 /// The column of a result that counts the censored rows.
 pub(super) const CENSORED: &str = "censored_rows";

@@ -8,7 +8,7 @@ pub mod given;
 use serde::Serialize;
 
 use self::given::{centred, classes, direction, explained, squares};
-use crate::statistics::{CONFIDENCE, errors};
+use hms_evolve::proof::{CONFIDENCE, errors};
 
 /// The fewest blocks whose intervals say anything.
 pub const BLOCKS_MIN: usize = 32;

@@ -3,6 +3,7 @@
 //! The module `outage::charges` finds that moment. This one says where the time went, and
 //! summarizes many faults.
 
+use hms_machine::statistics::average;
 use hms_machine::statistics::quantile;
 use hms_machine::{AgentId, Cause, Duration, Instant, Rung, ServiceId};
 use hms_sim::world::{TraceKind, TraceRow};
@@ -196,7 +197,7 @@ impl RestoreSummary {
             noticed: times.iter().filter(|time| **time > 0.0).count(),
             censored,
             longest: times.iter().copied().reduce(f64::max)?,
-            mean: times.iter().sum::<f64>() / times.len() as f64,
+            mean: average(times.iter()),
             p95: quantile(&mut times, 0.95)?,
         })
     }

@@ -23,6 +23,7 @@ use hms_evolve::scores::Measured;
 use hms_machine::change::{Document, Losses, PlanRequest, Proposal};
 use hms_machine::format::percent;
 use hms_machine::planning::{Briefing, Plan, Progress, Sighting, Trouble};
+use hms_machine::statistics::mean_and_variance;
 use hms_machine::{Duration, Seed};
 use hms_scenario::model::Scenario;
 use hms_stack::{Configuration, document};
@@ -415,8 +416,6 @@ fn misfit(twin: Losses, seen: Losses) -> f64 {
 
 /// Whether the mean of some values is clearly positive.
 fn is_above_zero(values: &[f64]) -> bool {
-    let count = values.len() as f64;
-    let mean = values.iter().sum::<f64>() / count;
-    let squares: f64 = values.iter().map(|value| (value - mean) * (value - mean)).sum();
-    mean > T_MIN * (squares / (count - 1.0) / count).sqrt()
+    let (mean, variance) = mean_and_variance(values);
+    mean > T_MIN * (variance / values.len() as f64).sqrt()
 }

@@ -108,8 +108,8 @@ fn find_files(manifests: &Manifests) -> Result<SortedMap<(User<'_>, usize), File
             users.push(User::Unknown(map.name));
         }
         for (key, node) in map.node.get("data").into_iter().flat_map(Node::entries) {
-            let text = node.as_str().unwrap_or("").to_owned();
-            let source = Source { name: format!("{}/{key}", map.name), text };
+            let source =
+                Source::embedded(format!("{}/{key}", map.name), node.as_str().unwrap_or(""));
             let Some(format) = FORMATS.iter().position(|format| (format.recognize)(&source)) else {
                 continue;
             };

@@ -42,7 +42,7 @@ const POLICIES: [(&str, &str); 2] =
 
 pub(super) fn recognize(source: &Source) -> bool {
     let keys = ["methodConfig", "loadBalancingConfig", "loadBalancingPolicy", "retryThrottling"];
-    source.text.trim_start_matches('\u{feff}').trim_start().starts_with('{')
+    source.text.trim_start().starts_with('{')
         && keys.iter().any(|key| mentions_key(&source.text, key))
 }
 

@@ -80,14 +80,16 @@ pub(super) fn parse(source: &Source) -> Result<Vec<Section<'_>>, BadInput> {
     refuse_large(source)?;
     let mut sections: Vec<Section> = Vec::new();
     let mut open_conditions = Vec::new();
-    let text = source.text.trim_start_matches('\u{feff}');
-    let mut offset = source.text.len() - text.len();
-    for (index, raw) in text.split_inclusive('\n').enumerate() {
+    let mut offset = 0;
+    for (index, raw) in source.text.split_inclusive('\n').enumerate() {
         let number = index + 1;
         let words = split_words(raw, offset).ok_or_else(|| {
             bad_line(source, number, "a quote is not closed", "close it on the same line")
         })?;
         offset += raw.len();
+        if words.first().is_some_and(|word| word.text.contains('\u{a0}')) {
+            return Err(bad_line(source, number, "it has a no-break space", "type a plain space"));
+        }
         for word in &words {
             refuse_template(source, number, word.span.start)?;
         }

@@ -17,7 +17,7 @@ pub(super) fn configuring<'a>(objects: &[Object<'a>], key: &str) -> Option<Node<
             return object.node.at(&["spec", "meshConfig", key]);
         }
         let mesh = object.node.at(&["data", "mesh"])?;
-        let source = Source { name: String::new(), text: mesh.as_str()?.to_owned() };
+        let source = Source::embedded(String::new(), mesh.as_str()?);
         Document::parse(&source).ok()?.roots().any(|root| root.get(key).is_some()).then_some(mesh)
     })
 }

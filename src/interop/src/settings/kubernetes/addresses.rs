@@ -194,7 +194,7 @@ fn has_own_settings(text: &str) -> bool {
 }
 
 fn is_of_proxy(text: &str) -> bool {
-    system_of(&Source { name: String::new(), text: text.to_owned() }).is_some_and(System::is_proxy)
+    system_of(&Source::embedded(String::new(), text)).is_some_and(System::is_proxy)
 }
 
 /// Whether a host is the name of another machine, or a variable for one.

@@ -4,6 +4,7 @@
 
 use std::path::Path;
 
+use glob::{MatchOptions, Pattern};
 use hms_machine::sorted::SortedSet;
 
 use super::routes::{File, split_module};
@@ -15,7 +16,7 @@ use crate::source::{Place, Source};
 /// Ends the text of a file that only an `include` shows to be of nginx.
 pub const INCLUDED: &str = "\n# HMS: nginx includes this file.\n";
 
-/// Fails if an `include` with `*` takes a file that was not read, and that stands within a server or
+/// Fails if an `include` with a mask takes a file that was not read, and that stands within a server or
 /// gives timeouts or retries to all servers. `others_beside` lists the unread files in the folder
 /// of a path.
 ///
@@ -130,22 +131,27 @@ pub(super) fn files_of(pattern: &str, all: &SortedSet<&str>, files: &[File<'_>])
 }
 
 pub(super) fn is_wildcard(pattern: &str) -> bool {
-    pattern.contains('*')
+    pattern.contains(['*', '?', '['])
 }
 
-/// Whether a pattern has the name of a file, and with `*` its folder too.
+/// Whether a pattern has the name of a file, and with a mask its folder too.
 fn names_file(pattern: &str, path: &str) -> bool {
-    let mut wanted = pattern.rsplit('/');
+    let compared =
+        if is_wildcard(pattern) { 1 + usize::from(folder(pattern).is_some()) } else { 1 };
     let mut parts = path.rsplit(['/', '\\']);
-    let pattern = wanted.next().unwrap_or("");
-    let name = parts.next().unwrap_or("");
-    match pattern.split_once('*') {
-        Some((start, end)) => {
-            name.strip_prefix(start).is_some_and(|rest| rest.ends_with(end))
-                && wanted.next().is_none_or(|folder| parts.next() == Some(folder))
-        }
-        None => pattern == name,
+    let mut wanted = pattern.rsplit('/').take(compared);
+    wanted.all(|mask| parts.next().is_some_and(|name| matches(mask, name)))
+}
+
+/// Whether one part of a pattern means this name, as glob(3) decides it for nginx.
+fn matches(mask: &str, name: &str) -> bool {
+    if !is_wildcard(mask) {
+        return mask == name;
     }
+    // For glob(3), two stars are one, and `[^a]` is `[!a]`.
+    let mask = mask.replace("**", "*").replace("[^", "[!");
+    let options = MatchOptions { require_literal_leading_dot: true, ..MatchOptions::new() };
+    Pattern::new(&mask).is_ok_and(|pattern| pattern.matches_with(name, options))
 }
 
 /// The name of the folder in which a pattern looks, if it states one.
@@ -160,7 +166,7 @@ pub(super) fn has_folder(pattern: &str, path: &str) -> bool {
 
 fn shared_folders(pattern: &str, path: &str) -> usize {
     let folders = pattern.rsplit('/').zip(path.rsplit(['/', '\\'])).skip(1);
-    folders.take_while(|(wanted, given)| wanted == given).count()
+    folders.take_while(|(wanted, given)| matches(wanted, given)).count()
 }
 
 /// How the file of a pattern has to be given, as the end of a sentence.
@@ -180,4 +186,24 @@ pub(super) fn missing(include: &Directive<'_>) -> String {
         include.place(),
         in_folder(pattern)
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mask_takes_the_files_that_glob_gives_nginx() {
+        let file = "nginx/tuning/10-proxy.conf";
+        for mask in
+            ["*.conf", "*.*", "*-*.conf", "??-proxy.conf", "[0-9]*.conf", "[^a]*", "**.conf"]
+        {
+            assert!(names_file(&format!("/etc/nginx/tuning/{mask}"), file), "{mask}");
+        }
+        assert!(names_file("tun*/10-proxy.conf", file) && has_folder("*/*.conf", file));
+        for pattern in ["tuning/?-proxy.conf", "tuning/[a-z]*", "tuning/*.inc", "other/*.conf"] {
+            assert!(!names_file(pattern, file), "{pattern}");
+        }
+        assert!(!names_file("tuning/*", "tuning/.hidden"));
+    }
 }

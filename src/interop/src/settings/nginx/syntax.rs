@@ -60,8 +60,7 @@ impl<'a> Directive<'a> {
 /// The directives at the top of a file.
 pub(super) fn parse(source: &Source) -> Result<Vec<Directive<'_>>, BadInput> {
     refuse_large(source)?;
-    let at = source.text.len() - source.text.trim_start_matches('\u{feff}').len();
-    Parser { source, at, line: 1 }.parse_block(0)
+    Parser { source, at: 0, line: 1 }.parse_block(0)
 }
 
 struct Parser<'a> {

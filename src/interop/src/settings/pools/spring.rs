@@ -27,7 +27,7 @@ pub(in crate::settings) fn recognize(source: &Source) -> bool {
 }
 
 fn parse(source: &Source) -> Option<Properties<'_>> {
-    let mut lines = source.text.trim_start_matches('\u{feff}').lines();
+    let mut lines = source.text.lines();
     if !source.text.contains("tomcat") || !lines.any(|line| line.starts_with("server")) {
         return None;
     }

@@ -49,7 +49,7 @@ fn property_of(key: &str) -> &'static str {
 
 /// Whether a line that is not indented begins with the key `resilience4j`.
 pub(super) fn recognize(source: &Source) -> bool {
-    let text = source.text.trim_start_matches('\u{feff}');
+    let text = &source.text;
     let is_ours = |line: &str| {
         let rest = line.trim_start_matches(['"', '\'']).strip_prefix("resilience4j");
         rest.is_some_and(|rest| {

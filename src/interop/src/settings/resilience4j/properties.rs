@@ -252,9 +252,8 @@ fn flatten(
 fn parse_lines(source: &Source) -> Result<Vec<Vec<Property>>, BadInput> {
     let mut documents = Vec::new();
     let mut properties = Vec::new();
-    let text = source.text.trim_start_matches('\u{feff}');
-    let mut next_start = source.text.len() - text.len();
-    let mut lines = text.split_inclusive('\n').zip(1..);
+    let mut next_start = 0;
+    let mut lines = source.text.split_inclusive('\n').zip(1..);
     while let Some((raw, number)) = lines.next() {
         let start = next_start + raw.len() - raw.trim_start().len();
         next_start += raw.len();

@@ -82,7 +82,6 @@ pub fn read(file: &str, text: &str) -> Result<Vec<Member>, MetricsError> {
 
 /// [`read`] with what each member says about its peers. A page may lack the round trips.
 pub fn read_pages(file: &str, text: &str) -> Result<Vec<Page>, MetricsError> {
-    let text = text.trim_start_matches('\u{feff}');
     let starts_with_sample =
         text.trim_start().lines().next().is_some_and(|line| Sample::parse(line).is_ok());
     let format = match text.trim_start().chars().next() {
@@ -400,7 +399,7 @@ mod tests {
             format!("{{\"my.metric\",a=\"b\"}} 1\n{clean}"),
             respelled(|name, rest| format!("{{__name__=\"{name}\",{rest}")),
             respelled(|name, rest| format!("  {name} {{{rest}")),
-            format!("\u{feff}{}", respelled(|name, rest| format!("{name}{{{rest}"))),
+            respelled(|name, rest| format!("{name}{{{rest}")),
             format!(
                 "{clean}{WRITES}_created 1.7e9\n{ROUND_TRIPS}_created{{To=\"a1\"}} 1.7e9\n\
                  {CHANGES}_created 1.7e9\n# EOF\n"

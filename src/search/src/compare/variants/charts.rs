@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use hms_evolve::proof::{CONFIDENCE, Friedman, estimate};
 use hms_results::plots::{Chart, ChartCurve};
 use hms_results::{Columns, ResultsError};
-use hms_study::statistics::{CONFIDENCE, Friedman, estimate};
 
 use super::{LEADERS, SEARCHES};
 use crate::Objective;

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
+use std::path::Path;
 
-use hms_inputs::files::replace;
+use hms_inputs::ledger::Ledger;
 use hms_results::markdown::plain;
 use hms_results::plots::{Format, Tone, draw_chart};
 
@@ -16,9 +17,12 @@ pub(super) fn write(
     plan: &SearchPlan,
     searches: &[Searched],
     ranking: &Ranking,
+    set_aside: &dyn Fn(&Path),
 ) -> Result<(), EvolveError> {
     let folder = &ranking.out;
-    replace(&folder.join(FOR_IOHANALYZER), for_iohanalyzer(plan, searches, ranking).as_bytes())?;
+    let mut ledger = Ledger::of(folder);
+    ledger
+        .replace(Path::new(FOR_IOHANALYZER), for_iohanalyzer(plan, searches, ranking).as_bytes())?;
     leaders(plan, searches, ranking).write(folder, LEADERS, &[])?;
 
     let mut report = format!("# {}\n\n{}\n\n", plain(&plan.name()), plain(&ranking.headline()));
@@ -35,13 +39,14 @@ pub(super) fn write(
     let _ = writeln!(report, "\n{}", ranking.notes().join(" "));
     let _ = writeln!(report, "\nEach search has its own folder in [{SEARCHES}]({SEARCHES}).");
     for (name, chart) in charts(folder)? {
-        replace(
-            &folder.join(format!("{name}.svg")),
+        ledger.replace(
+            Path::new(&format!("{name}.svg")),
             &draw_chart(&chart, Format::Svg, Tone::Light),
         )?;
         let _ = writeln!(report, "\n![{}]({name}.svg)", chart.title);
     }
-    Ok(replace(&folder.join(REPORT), report.as_bytes())?)
+    ledger.replace(Path::new(REPORT), report.as_bytes())?;
+    Ok(ledger.finish(set_aside)?)
 }
 
 fn leaders(plan: &SearchPlan, searches: &[Searched], ranking: &Ranking) -> Frame {

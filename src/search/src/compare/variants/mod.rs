@@ -17,16 +17,16 @@ use hms_study::outcomes::Table;
 pub use self::charts::{charts, folder_of};
 pub use self::ranking::{Ranked, Ranking};
 use super::{Harness, Judgement};
+use crate::REPORT;
 use crate::campaign::compared::Compared;
-use crate::campaign::variant::Variant;
 use crate::plan::conditions::Condition;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::objective::baseline_figures;
 use crate::rating::trials::BASELINE;
 use crate::stages::evolve::course::Leader;
+use crate::storage::EvolveError;
 pub use crate::storage::SEARCHES;
 pub use crate::storage::tables::LEADERS;
-use crate::storage::{EvolveError, SCENARIO_SEARCH};
 
 /// One search of one variant.
 struct Searched {
@@ -53,28 +53,6 @@ pub fn is_in(folder: &Path) -> bool {
     folder.join(LEADERS).is_file()
 }
 
-/// Removes the searches that an earlier comparison has left in a folder.
-pub(crate) fn remove_others(folder: &Path, compared: &Compared) -> Result<(), FileError> {
-    let is_planned = |path: &Path| {
-        let has = |variant: &Variant| {
-            (1..=compared.repetitions)
-                .any(|number| folder_of(folder, &variant.label(), number as usize) == path)
-        };
-        compared.variants.iter().any(has)
-    };
-    for entry in fs::read_dir(folder.join(SEARCHES)).into_iter().flatten().flatten() {
-        let path = entry.path();
-        if path.join(SCENARIO_SEARCH).is_file() && !is_planned(&path) {
-            fs::remove_dir_all(&path).map_err(|source| FileError {
-                action: "remove",
-                path,
-                source,
-            })?;
-        }
-    }
-    Ok(())
-}
-
 /// Runs all searches of a comparison, and writes its files. `search` runs a plan in a folder,
 /// and returns its leaders.
 pub(crate) fn compare(
@@ -82,6 +60,7 @@ pub(crate) fn compare(
     compared: &Compared,
     table: &Table<'_>,
     folder: &Path,
+    set_aside: &dyn Fn(&Path),
     search: impl Fn(&SearchPlan, &Path) -> Result<Vec<Leader>, SearchError>,
 ) -> Result<Ranking, SearchError> {
     // By this folder, a list tells a comparison from a search.
@@ -113,7 +92,10 @@ pub(crate) fn compare(
     }
 
     let ranking = Ranking::new(plan, compared, &searches, folder);
-    files::write(plan, &searches, &ranking)?;
+    // A finished folder is the user's.
+    if !is_in(folder) || !folder.join(REPORT).is_file() {
+        files::write(plan, &searches, &ranking, set_aside)?;
+    }
     Ok(ranking)
 }
 

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+use hms_evolve::proof::paired::wilcoxon;
+use hms_evolve::proof::{CONFIDENCE, Friedman, holm};
 use hms_machine::sort::SharedSort;
-use hms_study::statistics::paired::wilcoxon;
-use hms_study::statistics::{CONFIDENCE, Friedman, holm};
 use serde::Serialize;
 
 use super::Searched;

@@ -20,12 +20,13 @@ pub use self::evolution::{Evolution, Individual, Spread};
 pub use self::recovery::{OfFault, Time, phases};
 use self::rows::Rows;
 pub use self::together::{HELD_OUT, Method, Searched, Together, spread};
-use super::folder::{History, read_recovery};
+use super::folder::{History, is_in, read_recovery};
+use super::upgrade;
 use super::verdict_tables::{BASELINE, OPTIMIZED, VALIDATION};
 use crate::goals::objective::Objective;
 pub use crate::rating::fate::Fate;
 use crate::storage::no_recommendation::NoRecommendation;
-use crate::storage::tables::{CURVES, GENERATIONS, HISTORY, VERDICT};
+use crate::storage::tables::{CURVES, FRONT, GENERATIONS, HISTORY, VERDICT};
 
 /// The name of the chart that only a comparison of algorithms has.
 pub(crate) const WINNERS: &str = "winners";
@@ -40,7 +41,7 @@ pub struct Charts {
     pub convergence: Vec<Chart>,
     /// For each objective, whether they are.
     pub is_relative: Vec<bool>,
-    /// Its candidates by generation; `None` in folders of releases up to 0.5.
+    /// Its candidates by generation; `None` if its tables lack their parents.
     pub evolution: Option<Evolution>,
     /// For each recommended change, its text and each objective over its range.
     pub curves: Vec<(String, Vec<Chart>)>,
@@ -58,12 +59,17 @@ pub struct Charts {
 }
 
 impl Charts {
-    /// Reads a folder; `None` if the search has not written any table yet. A folder of an earlier
-    /// release has fewer charts, and less in them.
+    /// Reads a folder; `None` if the search has not written any table yet.
     ///
     /// # Errors
     /// [`NoRecommendation::Unreadable`].
     pub fn read(folder: &Path) -> Result<Option<Charts>, NoRecommendation> {
+        if !is_in(folder) && folder.join(GENERATIONS).is_file() {
+            let [generations, history, finalists] =
+                [GENERATIONS, HISTORY, FRONT].map(|file| read_if_there(folder, file));
+            return Ok(Some(upgrade::charts(&generations?, &history?, &finalists?)));
+        }
+
         let Some(History { objectives, .. }) = History::read(folder)? else { return Ok(None) };
         let [generations, verdict, curves] =
             [GENERATIONS, VERDICT, CURVES].map(|file| read_if_there(folder, file));
@@ -77,12 +83,16 @@ impl Charts {
             |objective| convergence::chart(objective, [&generations, &history], &verdict);
         let (convergence, is_relative) = objectives.iter().map(convergence).unzip();
         let has_ended = verdict.seeds().is_some();
+        let front = match front(&objectives, &verdict) {
+            None if objectives.len() > 1 => upgrade::front(&read_if_there(folder, FRONT)?),
+            front => front,
+        };
         Ok(Some(Charts {
             convergence,
             is_relative,
             evolution: Evolution::of(&objectives, &history, &generations, has_ended),
             curves: curves::charts(&objectives, &Rows::all(&curves?)),
-            front: front(&objectives, &verdict),
+            front,
             detection: recovery::distribution(&sides, Time::Detect),
             restoration: recovery::distribution(&sides, Time::Restore),
             restorations: recovery::by_fault(&sides, Time::Restore),
@@ -137,7 +147,7 @@ fn read_if_there(folder: &Path, file: &str) -> Result<Columns, NoRecommendation>
         .map_err(|error| NoRecommendation::Unreadable { path, cause: error.to_string() })
 }
 
-fn axis_name(objective: &Objective) -> String {
+pub(super) fn axis_name(objective: &Objective) -> String {
     let name = objective.label().to_owned();
     match objective.axis().1 {
         "" => name,

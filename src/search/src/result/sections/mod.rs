@@ -6,10 +6,11 @@ mod references;
 mod results;
 mod winner;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use hms_evolve::proof::bootstrap::Interval;
 use hms_inputs::files::{self, FileError};
+use hms_inputs::ledger::Ledger;
 use hms_machine::Seed;
 use hms_machine::format::four_digits_or_exponent;
 use hms_results::markdown::plain;
@@ -86,21 +87,25 @@ pub(crate) fn sections(plan: &SearchPlan, study: &Study, seeds: &[Seed]) -> Stri
     report.text
 }
 
-/// Removes what [`write()`] has left for an earlier result.
-pub(crate) fn remove(folder: &Path) -> Result<(), FileError> {
-    for entry in std::fs::read_dir(folder.join(BEST)).into_iter().flatten().flatten() {
-        let name = entry.file_name();
-        let stem = name.to_str().and_then(|name| name.strip_suffix(".toml"));
-        if stem.is_some_and(|stem| [KNEE, WINNER].contains(&stem) || stem.starts_with("best-")) {
-            files::remove(&entry.path())?;
-        }
-    }
-    files::remove(&folder.join(ABLATION))
+/// The names of the files that [`write()`] has left in a folder.
+pub(crate) fn files(folder: &Path) -> Vec<PathBuf> {
+    let ledger = Ledger::of(folder);
+    let entries = std::fs::read_dir(folder.join(BEST)).into_iter().flatten().flatten();
+    let mut names: Vec<_> = entries.map(|entry| Path::new(BEST).join(entry.file_name())).collect();
+    names.retain(|name| {
+        let file = name.file_name().unwrap_or_default().to_string_lossy();
+        // The user may have a `best-so-far.toml` too.
+        file.strip_suffix(".toml").is_some_and(|stem| {
+            [KNEE, WINNER].contains(&stem) || (stem.starts_with("best-") && ledger.has(name))
+        })
+    });
+    names.push(ABLATION.into());
+    names
 }
 
 /// Writes the whole stack of each choice, and the chart of the ablation.
 pub(crate) fn write(folder: &Path, plan: &SearchPlan, study: &Study) -> Result<(), FileError> {
-    remove(folder)?;
+    files(folder).iter().try_for_each(|name| files::remove(&folder.join(name)))?;
     for choice in study.choices() {
         let text = hms_trial::render_stack(&choice.configuration);
         files::replace(&folder.join(BEST).join(format!("{}.toml", choice.name)), text.as_bytes())?;

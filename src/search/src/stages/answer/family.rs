@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use hms_evolve::Rng;
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
+use hms_machine::statistics::average;
 use hms_scenario::model::{EpisodeKind, Scenario};
 use hms_study::units::{percent, signed_change};
 use serde::{Deserialize, Serialize};
@@ -172,8 +173,8 @@ pub(crate) fn by_fault(scenario: &Scenario, seeds: &[Seed], pairs: &[(f64, f64)]
     let row = |(kind, pairs): (EpisodeKind, Vec<(f64, f64)>)| ByFault {
         fault: kind.clause().to_owned(),
         cases: pairs.len(),
-        baseline: pairs.iter().map(|(before, _)| before).sum::<f64>() / pairs.len() as f64,
-        optimized: pairs.iter().map(|(_, after)| after).sum::<f64>() / pairs.len() as f64,
+        baseline: average(pairs.iter().map(|(before, _)| before)),
+        optimized: average(pairs.iter().map(|(_, after)| after)),
     };
     kinds.into_iter().map(row).collect()
 }

@@ -8,12 +8,10 @@ use crate::stages::analysis::{Analysis, Baseline, OtherScenario};
 
 /// File of the report.
 pub const REPORT: &str = "report.md";
-pub use crate::storage::BEST;
+pub use crate::storage::{BEST, SO_FAR};
 
-/// Name in it of the recommended configuration.
+/// Name in [`BEST`] of the recommended configuration.
 pub const RECOMMENDED: &str = "recommended";
-/// Name in it of the best configuration of a search that has not ended.
-pub const SO_FAR: &str = "so-far";
 
 /// What the presets of a campaign, or an analysis, add to a result.
 #[derive(Clone, Debug)]

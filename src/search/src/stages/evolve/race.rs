@@ -14,6 +14,7 @@ use hms_evolve::algorithms::mixing::Remedies;
 use hms_evolve::proof::paired::t_above;
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
+use hms_machine::statistics::average;
 use hms_study::outcomes::Stopped;
 
 use super::Search;
@@ -108,8 +109,7 @@ impl Entrant {
 
         // The first cases were picked because the two differ most in them, so they overstate the
         // mean difference over all cases. The weight corrects this selection bias.
-        let expected_here =
-            seeds.iter().map(|seed| self.expected[seed]).sum::<f64>() / seeds.len() as f64;
+        let expected_here = average(seeds.iter().map(|seed| self.expected[seed]));
         let expected_overall = self.expected.values().sum::<f64>() / track.seeds.len() as f64;
         let weight =
             if expected_here > expected_overall { expected_overall / expected_here } else { 1.0 };

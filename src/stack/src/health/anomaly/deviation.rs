@@ -7,6 +7,7 @@
 use std::collections::VecDeque;
 
 use super::AnomalyConfiguration;
+use hms_machine::statistics::average;
 use hms_machine::statistics::median_of_sorted;
 
 /// The median absolute deviation of normal data, in standard deviations.
@@ -78,8 +79,7 @@ impl Deviation {
         if last > 0.0 {
             return last / NORMAL;
         }
-        let mean = self.sorted.iter().map(|value| (value - median).abs()).sum::<f64>()
-            / self.sorted.len() as f64;
+        let mean = average(self.sorted.iter().map(|value| (value - median).abs()));
         mean / NORMAL_MEAN
     }
 }

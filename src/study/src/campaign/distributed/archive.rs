@@ -5,12 +5,13 @@ use std::fs::{self, File};
 use std::io::{self, BufReader};
 use std::path::Path;
 
+use hms_inputs::files::partial_beside;
 use hms_results::is_within;
 use zip::{ZipArchive, ZipWriter};
 
 use super::PlanError;
 use super::shard::{add, entry};
-use super::store::{partial_beside, put_in_place};
+use super::store::put_in_place;
 
 /// The file that has the BLAKE3 digest of every other one, by name. A bundle of a plan lacks it.
 const DIGESTS: &str = "bundle-digests.json";

@@ -6,12 +6,13 @@ use std::fs::File;
 use std::io::{self, BufReader};
 use std::path::Path;
 
+use hms_inputs::files::partial_beside;
 use hms_results::MANIFEST;
 use zip::{ZipArchive, ZipWriter};
 
 use super::folder::shard_name;
 use super::shard::{Shard, add, entry};
-use super::store::{partial_beside, put_in_place};
+use super::store::put_in_place;
 use super::{PLAN, Plan, PlanError, PlanFolder, Store};
 
 /// The BLAKE3 digest of every other file, by name.

@@ -4,6 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 
+use hms_inputs::files::partial_beside;
 use tempfile::NamedTempFile;
 
 /// Largest file that is read or unpacked: 1 GiB.
@@ -73,19 +74,6 @@ pub(super) fn read_limited(file: impl Read) -> io::Result<Vec<u8>> {
         return Err(io::Error::new(ErrorKind::FileTooLarge, "it has more than 1 GiB"));
     }
     Ok(bytes)
-}
-
-/// A hidden file in the folder of `path`, which is made. Its name is random, since processes on two
-/// machines may have the same id.
-pub(super) fn partial_beside(path: &Path) -> io::Result<NamedTempFile> {
-    let folder =
-        path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    fs::create_dir_all(folder)?;
-    // Made like any other file, so that it gets the usual permissions.
-    tempfile::Builder::new()
-        .prefix(".partial-")
-        .rand_bytes(12)
-        .make_in(folder, |path| File::create_new(path))
 }
 
 /// Gives a file its name unless that is taken, and returns whether it was free.
