@@ -51,6 +51,16 @@ impl Format {
             .fold(0, |digest, byte| (digest << 8) | u64::from(*byte))
     }
 
+    /// The digest that a line without secrets has in a proxy's file.
+    pub(crate) fn digest_of_line(self, line: &str) -> u64 {
+        match self {
+            Format::Short | Format::WithoutSecrets => self.digest(line),
+            Format::WithoutCommands => {
+                self.digest(&without_credentials(&without_commands(line), true))
+            }
+        }
+    }
+
     fn digest_of_file(self, file: &Source) -> u64 {
         let path = Path::new(&file.name);
         let text = file.text.trim_end_matches(settings::NGINX_INCLUDED).replace('\r', "");
@@ -84,9 +94,12 @@ impl Format {
         let is_of_proxy = [System::Envoy, System::Haproxy, System::Nginx]
             .map(System::name)
             .contains(&object.name.as_str());
-        let public =
-            without_credentials(&without_commands(&field.value), is_of_proxy || field.is_modelled);
-        if field.public == field.value { public } else { redact(&public) }
+        let stripped = |text: &str| {
+            without_credentials(&without_commands(text), is_of_proxy || field.is_modelled)
+        };
+        // Redacting cuts a text short, after which its commands and URLs may not be recognized.
+        let is_redacted = field.public != field.value && field.public == redact(&field.value);
+        if is_redacted { redact(&stripped(&field.value)) } else { stripped(&field.public) }
     }
 }
 

@@ -177,7 +177,7 @@ impl Difference<'_> {
     /// belongs to the copy of one of Envoy's routes.
     fn is_scaffold(&self, old: &Lock, edits: &[Edit]) -> bool {
         let Difference { object, field, .. } = self;
-        let is_line = |line: &str| old.format.digest(line) == field.digest;
+        let is_line = |line: &str| old.format.digest_of_line(line) == field.digest;
         let key = &field.path;
         let openers = [
             format!("{key}:"),
@@ -209,7 +209,7 @@ impl Difference<'_> {
             return true;
         }
         let mut extended = new.coverage.without_settings.values();
-        if self.is_in(old) && extended.any(|line| old.format.digest(line) == field.digest) {
+        if self.is_in(old) && extended.any(|line| old.format.digest_of_line(line) == field.digest) {
             return true;
         }
         self.is_in(new) && (is_followed(old, object, field, edits) || self.is_scaffold(old, edits))
