@@ -519,7 +519,9 @@ fn the_patch_of_a_file_with_a_byte_order_mark_applies_and_keeps_the_mark() {
     let bench = searched_haproxy();
     // The patch comes right after the first line.
     let (rest, backend) = HAPROXY.split_once("# Three of them.\n").unwrap();
-    let marked = format!("\u{feff}{backend}{rest}");
+    // Defaults hold only for what follows them.
+    let defaults = rest.split("\n\n").next().unwrap().trim_start_matches("defaults\n");
+    let marked = format!("\u{feff}{backend}{defaults}\n\n{rest}");
     bench.write("haproxy.cfg", &marked);
     hms(&bench, "export evolved --to haproxy --patch haproxy.cfg --out my.diff").ok();
     git(&bench.path(""), &["apply", "my.diff"]);

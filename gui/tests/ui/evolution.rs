@@ -17,14 +17,16 @@ fn search(bench: &Bench) -> Arc<Search> {
 
 #[test]
 fn a_campaign_of_an_earlier_release_opens_with_its_verdict_and_its_winner_is_saved_and_run() {
-    let (guard, mut bench) = searched();
-    // Those releases did not write these files.
-    for file in [hms_search::RESULT_FILE, "search.toml"] {
-        std::fs::remove_file(guard.path().join(file)).unwrap();
-    }
-    bench.state_mut().want(Command::Open(guard.path().to_owned()));
+    let (guard, path) = folder();
+    let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/stored/results-76e678f1.tar.gz");
+    let tar = std::process::Command::new("tar").args(["-xzf", archive]).current_dir(&path).status();
+    assert!(tar.unwrap().success());
+    let options = Options { exports: Some(path.clone()), ..Options::default() };
+    let mut bench = bench_with(options, SCENARIO);
+    bench.state_mut().want(Command::Open(path.join("search")));
+    until(&mut bench, "the search", |app| app.view.search.is_some() && app.view.drafts.is_ready());
     settle(&mut bench);
-    for text in ["Recommended: ", "error rate against fast", "Convergence chart", "health."] {
+    for text in ["Recommended: ", "availability against default", "Convergence chart", "retry."] {
         assert!(bench.query_all_by_label_contains(text).next().is_some(), "{text}");
     }
     let winner = bench.state().view.optimization.as_ref().unwrap().stacks()[0].clone();
