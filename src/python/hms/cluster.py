@@ -149,7 +149,9 @@ def _connect(address: str) -> None:
     try:
         place = urlsplit(address if "://" in address else f"//{address}")
         if place.scheme not in ("", "ray"):
-            raise ValueError(f"that may be its dashboard. Give HOST:PORT as `ray start` prints it, or ray://{place.hostname}:10001")
+            raise ValueError(
+                f"that may be its dashboard. Give HOST:PORT as `ray start` prints it, or ray://{place.hostname}:10001"
+            )
         if place.port is not None:
             socket.create_connection((place.hostname, place.port), _CONNECT_SECONDS).close()
         ray.init(address=address, logging_level="error")
