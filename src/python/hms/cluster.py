@@ -61,6 +61,10 @@ class Cluster(futures.Executor):
                     _connect(address)
                 else:
                     home = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="hms-ray-"))
+                    # Ray keeps its token in that home, and remembers it. It must not reach another cluster.
+                    tokens = ray._raylet.AuthenticationTokenLoader.instance()
+                    tokens.reset_cache()
+                    cleanup.callback(tokens.reset_cache)
                     _start(Path(home), None if cores is None else whole("cores", cores, 1, 4096))
                 cleanup.callback(ray.shutdown)
             _check_versions()
@@ -155,6 +159,8 @@ def _connect(address: str) -> None:
         if place.port is not None:
             socket.create_connection((place.hostname, place.port), _CONNECT_SECONDS).close()
         ray.init(address=address, logging_level="error")
+    except ray.exceptions.AuthenticationError as error:
+        raise InputError(f"cannot use Ray at {address}: {error}") from None
     except RuntimeError as error:
         # Ray refuses another version of Python or of itself in this way.
         ray.shutdown()

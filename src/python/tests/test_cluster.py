@@ -1,6 +1,7 @@
 """A real Ray on the loopback address."""
 
 import os
+import secrets
 import signal
 import socket
 import subprocess
@@ -112,14 +113,23 @@ def test_the_address_of_a_dashboard_is_refused() -> None:
     assert "ray://127.0.0.1:10001" in message
 
 
-def test_a_cluster_with_another_python_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_process_starts_one_cluster_after_another() -> None:
+    for number in (1, 2):
+        with cluster.Cluster(cores=1) as executor:
+            assert executor.submit(abs, -number).result() == number
+
+
+def test_a_cluster_with_another_python_or_token_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("RAY_USAGE_STATS_ENABLED", "0")
     monkeypatch.setenv("RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER", "0")
+    monkeypatch.setenv("RAY_AUTH_TOKEN", secrets.token_hex())
     as_older = "import sys, ray, ray._private.utils as u; u.compute_version_info = lambda: (ray.__version__, '3.8.0')"
     program = f"{as_older}; from hms.__main__ import main; sys.exit(main())"
     with cluster.Cluster(cores=1):
         line = f"evolve small.toml --from istio --engine ray --address {ray.get_runtime_context().gcs_address}"
         ended = subprocess.run([sys.executable, "-c", program, *line.split()], capture_output=True, text=True, check=False)
+        monkeypatch.setenv("RAY_AUTH_TOKEN", secrets.token_hex())
+        assert "token" in command(line, 2)
     assert ended.returncode == 2, ended.stderr
     assert "Python: 3.8.0" in ended.stderr
     assert "Traceback" not in ended.stderr
