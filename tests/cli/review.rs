@@ -129,7 +129,7 @@ fn what_is_not_modelled_or_never_acts_is_not_called_safe() {
         .replace("slow", "fast")
         .replace("replicas: 3", "replicas: 4\n  turbo: true");
     let left = review(&bench, &changed, &[], "not_judged")["not_judged"].to_string();
-    assert!(["image", "turbo"].iter().all(|it| left.contains(it)), "{left}");
+    assert!(["image", "turbo"].iter().all(|field| left.contains(field)), "{left}");
     assert!(!["replicas", "hunter", "MODE"].iter().any(|part| left.contains(part)), "{left}");
     let only_errors = ["--set", "episodes={errors=1}"];
     let idle = review(&bench, &MANIFESTS.replace("5s", "4s"), &only_errors, "not_judged");

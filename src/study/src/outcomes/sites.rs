@@ -382,9 +382,9 @@ pub fn screen_on_cones(
 
         let size = sizes.entry(name.clone()).or_insert_with(|| {
             let changed = changed.first().filter(|_| !changed.contains(name)).unwrap_or(name);
-            let [fault, changed] =
-                [name, changed].map(|name| Cone::root(&scenario, position(name), &can_amplify));
-            let (fault, changed) = (fault?, changed?);
+            let root = |name| Cone::root(&scenario, position(name), &can_amplify);
+            let fault = root(name)?;
+            let changed = root(changed)?;
             let is_small = Cone::new(&scenario, [fault, changed]).share() <= CONE_SHARE_MAX;
             is_small.then_some(Size::Cone { divisor, fault: fault.0, changed: changed.0 })
         });
