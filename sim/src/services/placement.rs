@@ -41,6 +41,8 @@ pub struct Placement {
     /// The spares of each service in order of their replicas, indexed by `ServiceId`. They are in
     /// `agents`, but neither in `by_node` nor in `by_service`.
     pub spares: Vec<Vec<AgentId>>,
+    /// The host of each replica that an override has removed.
+    pub vacated: Vec<NodeId>,
 }
 
 impl Placement {
@@ -55,6 +57,7 @@ impl Placement {
             by_node: vec![Vec::new(); scenario.cluster.hosts.len()],
             by_service: vec![Vec::new(); scenario.services.len()],
             spares: vec![Vec::new(); scenario.services.len()],
+            vacated: Vec::new(),
         };
         let mut round = Round::new(&scenario.cluster);
         let mut key = 0;
@@ -73,6 +76,8 @@ impl Placement {
                         node,
                         key,
                     });
+                } else {
+                    placement.vacated.push(node);
                 }
                 key += 1;
             }

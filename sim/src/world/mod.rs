@@ -241,7 +241,7 @@ impl<M: Machine> World<M> {
             alerts: Vec::new(),
             operator: Operator::default(),
             scalers: Scaler::all(&scenario, &placement),
-            control_plane: pods::ControlPlane::default(),
+            control_plane: pods::ControlPlane::new(&placement),
             monitor: evictions::Monitor::default(),
             startup: Startup::new(
                 placement.by_service.iter().map(Vec::len).sum(),

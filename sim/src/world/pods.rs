@@ -17,6 +17,7 @@ use super::agents::Process;
 use super::event::Event;
 use super::{Kernel, World};
 use crate::faults::{FaultId, ScheduledFault};
+use crate::services::placement::Placement;
 use crate::services::rolling_update::{self, Slot, Status};
 
 /// Time between two looks at a service whose pods are being replaced. It stands for the way of a
@@ -106,9 +107,15 @@ pub(super) struct ControlPlane {
     pools: SortedMap<ServiceId, SortedSet<NodeId>>,
     /// The services for which a round is scheduled.
     due: SortedSet<ServiceId>,
+    /// See [`Placement::vacated`].
+    pub(super) vacated: Vec<NodeId>,
 }
 
 impl ControlPlane {
+    pub(super) fn new(placement: &Placement) -> Self {
+        ControlPlane { vacated: placement.vacated.clone(), ..ControlPlane::default() }
+    }
+
     pub(super) fn release(&self, service: ServiceId) -> u32 {
         self.releases.get(&service).copied().unwrap_or(0)
     }

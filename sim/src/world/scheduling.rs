@@ -71,6 +71,9 @@ impl<M: Machine> World<M> {
 
     /// The host for a new pod: one without a process of its replica, then one with room, then one of the
     /// service's `nodes`, then that with the fewest pods of the new release, of the service, and of all.
+    ///
+    /// The last count is of the replicas that the scenario states. Otherwise one more replica of any
+    /// service would break every tie in another way, and seem to cause what follows from that.
     pub(super) fn host_for(&self, agent: AgentId, strategy: Strategy) -> Option<NodeId> {
         let place = self.directory.agents[agent.index()];
         let hosts = self.feasible_hosts(place.service);
@@ -84,13 +87,20 @@ impl<M: Machine> World<M> {
         let release = self.control_plane.release(place.service);
         let mut pods = vec![[0_u32; 3]; self.hosts()];
         let mut memory = vec![0_u64; self.hosts()];
-        for other in self.directory.services.iter().flat_map(|service| &service.agents) {
+        for node in &self.control_plane.vacated {
+            let [.., all] = &mut pods[node.index()];
+            *all += 1;
+        }
+        let replicas = self.directory.services.iter().flat_map(|service| (0..).zip(&service.agents));
+        for (ordinal, other) in replicas {
             let service = self.service_of(*other);
+            let model = &self.scenario.services[service.index()];
+            let is_added = (model.stated_replicas()..model.replicas).contains(&ordinal);
             for pod in self.replica(*other).pods() {
                 let [updated, own, all] = &mut pods[pod.node.index()];
                 *updated += u32::from(service == place.service && pod.release == release);
                 *own += u32::from(service == place.service);
-                *all += 1;
+                *all += u32::from(!is_added);
                 let used = &mut memory[pod.node.index()];
                 *used = used.saturating_add(self.directory.services[service.index()].memory.0);
             }

@@ -50,6 +50,29 @@ fn a_single_pod_serves_until_its_successor_is_ready_and_loses_the_delay_less_its
 }
 
 #[test]
+fn the_replicas_of_another_service_do_not_decide_where_new_pods_start() {
+    let release = "{ kind = 'push', at = '10s', target = { service = 'api' } }";
+    let text = scenario(60, "replicas = 2, startup = '5s'", release)
+        .replace("external = true, replicas = 1", "replicas = 4");
+    let hosts = |replicas: u32| {
+        let outcome =
+            kubernetes(&text, &format!("[[override]]\nservice = 'db'\nreplicas = {replicas}"));
+        let starts = outcome.recorder.trace.iter().filter(|row| row.at.as_secs_f64() >= 10.0);
+        let hosts = starts.filter_map(|row| match row.kind {
+            TraceKind::AgentStarting { node, .. } => Some(node),
+            _ => None,
+        });
+        hosts.collect::<Vec<_>>()
+    };
+
+    let stated = hosts(4);
+    assert_eq!(stated.len(), 2);
+    for replicas in [1, 2, 3, 5, 6, 7] {
+        assert_eq!(hosts(replicas), stated, "{replicas} replicas");
+    }
+}
+
+#[test]
 fn a_bad_release_that_passes_its_probes_reaches_every_pod_and_stays() {
     let push = "{ kind = 'push', at = '10s', flaw = 'toxic', errors = 0.3 }";
     for name in ["kubernetes", "istio", "haproxy"] {
