@@ -91,7 +91,8 @@ impl<M: Machine> World<M> {
             let [.., all] = &mut pods[node.index()];
             *all += 1;
         }
-        let replicas = self.directory.services.iter().flat_map(|service| (0..).zip(&service.agents));
+        let replicas =
+            self.directory.services.iter().flat_map(|service| (0..).zip(&service.agents));
         for (ordinal, other) in replicas {
             let service = self.service_of(*other);
             let model = &self.scenario.services[service.index()];

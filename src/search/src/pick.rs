@@ -6,7 +6,6 @@ use crate::campaign::settings::Baselines;
 use crate::genes::space::Changes;
 use crate::plan::change::StoredChange;
 use crate::plan::method::Stage;
-use crate::plan::sizes::Sizes;
 use crate::plan::tolerance::Tolerance;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::rate;
@@ -75,9 +74,8 @@ fn confirm(
         Some(campaign) => SearchPlan::of_campaign(&campaign, !findings.request.no_stress)?,
         None => {
             let mut request = findings.request.clone();
-            // Earlier releases had no other size.
-            request.full_size |=
-                inputs.size == Size::Whole && Sizes::of(&stored.inputs).are_scaled();
+            // Earlier releases ran more systems whole.
+            request.full_size |= inputs.size == Size::Whole && Size::is_large(&stored.inputs);
             SearchPlan::new(&stored.inputs, &findings.baseline, &request)?
         }
     };
@@ -132,7 +130,6 @@ fn confirm(
         let mut candidates = [&[winner], &front[..]].concat();
         candidates.dedup();
         candidates.extend(second_answers.iter().map(|second| second.changes.clone()));
-        run.trials.resize(plan.sizes.survivors);
         run.finalists = rate(
             &mut run.trials,
             &run.search.scoring,

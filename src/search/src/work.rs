@@ -21,7 +21,7 @@ use crate::stages::{Run, SearchProgress, Surroundings};
 use crate::storage::draft::Draft;
 use crate::storage::{EvolveError, Folder, Opening, TRIAL_LOG};
 
-/// The file with the times of a scaled search's trials.
+/// The file with the times of the trials of a search on slices.
 const BATCHES: &str = "batches.csv";
 
 /// How to run a search.
@@ -104,7 +104,7 @@ pub(crate) fn run_in(
 
     // CPU times say nothing about trials that came from the log, or ran on other machines.
     let ran_mostly_here = options.workers.is_none() && 2 * trials_run > result.effort.trials;
-    if plan.sizes.are_scaled() && ran_mostly_here && writing == Writing::All {
+    if plan.is_sliced() && ran_mostly_here && writing == Writing::All {
         let times = table.times_as_csv();
         hms_inputs::files::replace(&folder.join(BATCHES), times.as_bytes())
             .map_err(EvolveError::from)?;
@@ -183,8 +183,11 @@ fn last_runs_of_baseline(plan: &SearchPlan) -> Vec<(Inputs, Size)> {
 
     let mut runs = Vec::new();
     for (sample, size) in [
-        (plan.seeds.validation_sample(), plan.sizes.survivors),
-        (Sample::new(&held_out, &held_out[..plan.seeds.held_out_others]), plan.sizes.verdict),
+        (plan.seeds.validation_sample(), plan.size),
+        (
+            Sample::new(&held_out, &held_out[..plan.seeds.held_out_others]),
+            plan.size.with_all_services(),
+        ),
     ] {
         let mut batches = sample.batches();
         batches.retain(|(condition, _)| plan.method.ranked_in.contains(condition));

@@ -55,6 +55,7 @@ keys! {
     DeploymentPreStop = "deployment.pre_stop_seconds",
     DeploymentStrategy = "deployment.strategy",
     MemoryLimitMib = "memory.limit_mib",
+    OutlierConsecutive = "outlier.consecutive",
     OutlierEjectedShare = "outlier.ejected_share",
     OutlierEnabled = "outlier.enabled",
     Liveness = "probes.liveness",

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use hms_machine::change::{scoped_name, split_scoped_name};
 use hms_machine::sort::SharedSort;
-use hms_machine::sorted::SortedMap;
+use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::{CallSource, ServiceId};
 
 use crate::tunables::{Tunable, Value, Visitor, hours, secs, us};
@@ -380,9 +380,21 @@ impl Overrides {
     /// parameter in the same scope.
     #[must_use]
     pub fn with(&self, scope: &Scope, name: &'static str, value: Value) -> Overrides {
-        let kept = self.settings().filter(|(other, known, _)| (*other, *known) != (scope, name));
+        self.with_all(std::iter::once((scope, name, value)))
+    }
+
+    /// The same for several settings, none of which repeats the scope and the name of another.
+    #[must_use]
+    pub fn with_all<'a>(
+        &'a self,
+        settings: impl Iterator<Item = (&'a Scope, &'static str, Value)>,
+    ) -> Overrides {
+        let added: Vec<_> = settings.collect();
+        let replaced: SortedSet<_> = added.iter().map(|(scope, name, _)| (*scope, *name)).collect();
+        let kept = self.settings().filter(|(scope, name, _)| !replaced.contains(&(*scope, *name)));
+
         let mut tables: Vec<Override> = Vec::new();
-        for (scope, name, value) in kept.chain([(scope, name, value)]) {
+        for (scope, name, value) in kept.chain(added) {
             // Only neighbours are joined, because the order decides between equally specific
             // scopes.
             match tables.last_mut() {

@@ -39,7 +39,8 @@ impl Entry {
     /// The number of [`Entry::to_values`].
     pub const VALUES: usize = 8;
 
-    pub(crate) fn of(scenario: &Scenario, recorder: &Recorder, service: ServiceId) -> Entry {
+    /// The figures of an entry in a run.
+    pub fn of(scenario: &Scenario, recorder: &Recorder, service: ServiceId) -> Entry {
         let mut all = AllRequests::default();
         let mut succeeded = latencies();
         let mut loads = Vec::new();

@@ -18,7 +18,6 @@
 
 pub mod canary;
 pub mod checkers;
-pub mod cone;
 mod cost;
 mod diagnosis;
 mod entries;
@@ -31,12 +30,12 @@ pub mod judgement;
 mod literal;
 mod objectives;
 mod overdue;
+pub mod part;
 pub mod planner;
 mod prepared;
 mod ranking;
 mod reasons;
 mod recovery;
-pub mod scaled;
 pub mod settings;
 mod settling;
 mod slos;
@@ -77,7 +76,7 @@ pub use incidents::{
 pub use literal::literal;
 pub use objectives::{
     Censoring, DEFINITIONS, Definition, Figure, Loophole, Missing, Objective, ObjectiveKind,
-    Observable, Scaling, Unit,
+    Observable, Unit,
 };
 pub use overdue::omitted_requests;
 pub use prepared::Prepared;

@@ -12,7 +12,7 @@ use hms_sim::world::{Mark, Requests};
 
 use crate::{ClusterSimulation, stepping};
 
-// These limits are chosen by hand. `tests/libraries/trial/scaled.rs` compares runs that end early
+// These limits are chosen by hand. `tests/libraries/trial/parts.rs` compares runs that end early
 // with whole ones.
 
 /// The time between two checks of whether the run has settled.

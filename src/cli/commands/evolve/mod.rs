@@ -123,8 +123,8 @@ pub(crate) struct Arguments {
     /// episodes, otherwise 700 to 2400, by the number of settings.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     trials: Option<u64>,
-    /// Runs every trial at full size and to its end. By default, a system with hundreds of requests a
-    /// second is searched on a scaled model, and only the verdict has the full size.
+    /// Runs the whole system in every trial. By default, a system with hundreds of requests a
+    /// second is searched on slices, and only the verdict has all its services.
     #[arg(long, hide_short_help = true)]
     full_size: bool,
     /// Does not look for other faults under which the changes are worse than the baseline.

@@ -78,7 +78,7 @@ pub(super) fn cell(
         differs: matches!(*sides, [before, after] if is_worse([before, after]) || is_worse([after, before])),
         is_harmed: false,
         is_long: own.is_long,
-        is_scaled: own.size.divisor() > 1,
+        is_scaled: grid.readings(sides[0], site).iter().any(|reading| reading.divisor > 1.0),
         example: Example {
             seed: grid.seed(site, case),
             fault: episode

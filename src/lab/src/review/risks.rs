@@ -10,7 +10,7 @@ use hms_interop::repository::origins::Origins;
 use hms_interop::source::Place;
 use hms_machine::sort::SharedSort;
 use hms_study::outcomes::{Fault, Figure, Grid, Severity, Side, Size, Suspicion};
-use hms_study::outcomes::{ranked, screen_on_cones};
+use hms_study::outcomes::{ranked, screen_on_parts};
 use hms_study::remedies::{Remedy, has_fixed_replicas, usual};
 use hms_trial::settings::Scope;
 
@@ -61,7 +61,7 @@ impl Map<'_, '_> {
         // A cone leaves out the users of other entries, so its error rate would look higher.
         let has_one_entry = self.grid.entries().len() == 1;
         let sites = self.sites();
-        (has_one_entry && screen_on_cones(self.grid, sites, &[self.today], &[], &[]))
+        (has_one_entry && screen_on_parts(self.grid, sites, &[self.today], &[], &[]))
             .then_some(NOTE_ON_CONES)
     }
 

@@ -25,7 +25,7 @@ pub use cache::{CacheStep, LookAside};
 pub use cluster::{Clock, Cluster, Disk, Host, HostChange, Rack, Zone};
 pub use family::{
     Assumption, Episode, EpisodeKind, Episodes, Family, Queue, Route, TracedCalls, TracedService,
-    grid,
+    grid, mean_queueing,
 };
 pub use fault::{
     Aftermath, Condition, DiskFailure, Fault, FaultClass, FaultFacts, FaultKind, FaultScope,

@@ -12,6 +12,7 @@
 //! measured only once.
 
 mod conflicts;
+pub(crate) mod policies;
 pub(crate) mod rules;
 pub(crate) mod wanted;
 

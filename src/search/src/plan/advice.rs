@@ -157,7 +157,13 @@ impl SearchPlan {
         }
         let lacking =
             note_on_missing_episodes(scenario).into_iter().chain(note_on_placement(self.inputs()));
-        notes.into_iter().map(str::to_owned).chain(lacking).chain(self.sizes.note()).collect()
+        if self.is_sliced() {
+            notes.push(
+                "The verdict and its table are from the whole system. All else, also the shares of \
+                 the gain and the stress test, is from slices of it; --full-size does without them.",
+            );
+        }
+        notes.into_iter().map(str::to_owned).chain(lacking).collect()
     }
 
     /// The writes of users that nginx takes for reads, since it goes by the method.
@@ -249,9 +255,10 @@ impl SearchPlan {
                     .to_owned(),
             );
         }
-        if self.sizes.are_scaled() {
-            parts
-                .push("\nThat holds on a scaled model. --full-size tries all requests.".to_owned());
+        if self.is_sliced() {
+            parts.push(
+                "\nThat holds on slices of the system. --full-size tries all of it.".to_owned(),
+            );
         }
         parts.join("\n")
     }

@@ -43,14 +43,16 @@ const CURVE_POINTS: usize = 8;
 const REVIEW_TRIALS: usize = 150;
 const REVIEW_TEST_TRIALS: usize = 60;
 const REVIEW_TRIALS_PER_SERVICE: usize = 80;
-/// The candidates that the gate may check and have repaired, without and with a scaled model. A
+/// The candidates that the gate may check and have repaired, without and with slices. A
 /// candidate that repeats most of an earlier one's trials takes less, so more of them fit.
 const GATE_ROUNDS_MAX: u64 = 6;
-const GATE_ROUNDS_SCALED: u64 = 3;
+const GATE_ROUNDS_SLICED: u64 = 3;
 /// The gate's early look at the leader may take as much as so many: its repair meets the most hazards.
 const EARLY_GATE_ROUNDS: u64 = 4;
 /// Polishing may take so many times the trials of the generations.
 const POLISH_TIMES: u64 = 3;
+/// The same on slices, since a large system needs its time for the gate and the verdict.
+const POLISH_TIMES_SLICED: u64 = 1;
 /// The last generation ends after `--trials`. It may run so many candidates on all cases.
 const LAST_GENERATION_MEMBERS: u64 = 12;
 /// The share of a stage whose trials depend on the winner, as a multiple of the usual ones.
@@ -71,7 +73,7 @@ listed! {
     }
 }
 
-/// Numbers of trials at the sizes of the generations, of the survivors and of the verdict.
+/// Numbers of trials at the sizes of the generations, of the gate's tests and of the verdict.
 pub(crate) type BySize = [u64; 3];
 
 impl SearchPlan {
@@ -90,11 +92,10 @@ impl SearchPlan {
         self.shares.map(|shares| shares[..=last as usize].iter().sum())
     }
 
-    /// The most trials for polishing the leader, beside those that the generations leave. A large
-    /// system has only the latter, since its time goes to the verdict.
+    /// The most trials for polishing the leader, beside those that the generations leave.
     pub(crate) fn polish_trials(&self) -> u64 {
-        let has_own = self.stages.contains(&Stage::Polish) && !self.sizes.are_scaled();
-        if has_own { POLISH_TIMES * self.search_trials } else { 0 }
+        let times = if self.is_sliced() { POLISH_TIMES_SLICED } else { POLISH_TIMES };
+        if self.stages.contains(&Stage::Polish) { times * self.search_trials } else { 0 }
     }
 
     /// The plan with a share of the trials for each stage.
@@ -107,13 +108,14 @@ impl SearchPlan {
         let trials = match share {
             Share::Generations => {
                 let last_generation = LAST_GENERATION_MEMBERS * seeds.search_max as u64;
-                let early_gate = if self.method.gates_early { self.gate_round() } else { 0 };
+                let has_gate = self.method.gates_early || self.method.screens_leaders;
+                let early_gate = if has_gate { self.gate_round() } else { 0 };
                 self.search_trials
                     + self.polish_trials()
                     + last_generation
                     + EARLY_GATE_ROUNDS * early_gate
             }
-            Share::Gate if self.sizes.are_scaled() => GATE_ROUNDS_SCALED * self.gate_round(),
+            Share::Gate if self.is_sliced() => GATE_ROUNDS_SLICED * self.gate_round(),
             Share::Gate => GATE_ROUNDS_MAX * self.gate_round() + self.polish_trials(),
             Share::Verdict => {
                 // A condition whose result is open runs more seeds, and so do single cases of harm.
@@ -138,7 +140,7 @@ impl SearchPlan {
                 let early_gate = if self.method.gates_early { screened + tested } else { 0 };
                 [self.search_trials + self.polish_trials() / LEEWAY + early_gate, 0, 0]
             }
-            Share::Choice => [0, self.choice_trials(), 0],
+            Share::Choice => [self.choice_trials(), 0, 0],
             // The baseline's side of the checks is known from then on.
             Share::Gate if self.method.gates_early => [screened / 2, tested / 2, 0],
             Share::Gate => [screened, tested, 0],
@@ -149,12 +151,12 @@ impl SearchPlan {
                     let contenders = campaign.presets.len() + self.objectives().len() - 1;
                     trials += contenders * self.scenarios().len() * seeds.held_out_min;
                 }
-                if !self.sizes.are_scaled() {
+                if !self.is_sliced() {
                     return [0, 0, trials as u64];
                 }
 
                 let watched = seeds.held_out_watched - seeds.held_out_min;
-                [0, 2 * (watched + seeds.held_out_higher_load), trials].map(|trials| trials as u64)
+                [2 * (watched + seeds.held_out_higher_load), 0, trials].map(|trials| trials as u64)
             }
             Share::Explanation => {
                 let curves = CURVE_POINTS * seeds.of_curves().len() * self.scenarios().len();
@@ -173,10 +175,10 @@ impl SearchPlan {
         match share {
             // The baseline, and a few candidates.
             Share::Generations => [4 * seeds.members as u64, 0, 0],
-            Share::Choice => [0, 3 * seeds.validation.len() as u64, 0],
+            Share::Choice => [3 * seeds.validation.len() as u64, 0, 0],
             Share::Gate => self.gate_by_size(),
             Share::Verdict => {
-                let cases = if self.sizes.are_scaled() { CASES_MIN } else { seeds.held_out_min };
+                let cases = if self.is_sliced() { CASES_MIN } else { seeds.held_out_min };
                 [0, 0, 2 * self.in_all_conditions(cases, seeds.held_out_others) as u64]
             }
             Share::Explanation => [0; 3],

@@ -7,7 +7,6 @@ use hms_machine::listed;
 
 use super::budget::Share;
 use super::conditions::Condition;
-use super::sizes::Sizes;
 use crate::campaign::settings::Settings;
 use crate::genes::rules::Rule;
 use crate::plan::tolerance::Tolerance;
@@ -34,7 +33,8 @@ pub(super) struct Shape {
     pub(super) is_campaign: bool,
     /// Whether each seed counts as one episode.
     pub(super) has_episodes: bool,
-    pub(super) sizes: Sizes,
+    /// Whether candidates are ranked on slices.
+    pub(super) is_sliced: bool,
 }
 
 /// A step of a search. The modules of `stages` say what each does.
@@ -132,6 +132,8 @@ pub(crate) struct Method {
     pub(crate) checks: Vec<Check>,
     /// Whether the leader meets these checks once during the generations.
     pub(crate) gates_early: bool,
+    /// Whether each new leader of the generations meets the counter-cases of its changes.
+    pub(crate) screens_leaders: bool,
     /// What the winner may make worse.
     pub(crate) tolerance: Tolerance,
     /// Whether the evidence for a change names its services and the attempts that it allows.
@@ -203,9 +205,9 @@ impl Method {
             if is_reviewed { attack_faults.div_ceil(3).max(ATTACK_MIN) } else { attack_faults };
         let attack_faults = attack_faults as usize;
 
-        let is_scaled = shape.sizes.are_scaled();
+        let is_sliced = shape.is_sliced;
         // The gate of a large system has trials at full size, and a campaign counts generations.
-        let gates_early = search_trials >= EARLY_GATE_TRIALS && !is_scaled && !shape.is_campaign;
+        let gates_early = search_trials >= EARLY_GATE_TRIALS && !is_sliced && !shape.is_campaign;
 
         let mut method = Method {
             parts: Part::ALL.to_vec(),
@@ -214,14 +216,15 @@ impl Method {
             restarts: 0,
             attack_faults,
             // Where time matters, three rounds fill more workers than many.
-            attack_batch: if is_scaled { attack_faults.div_ceil(3) } else { ATTACK_BATCH },
+            attack_batch: if is_sliced { attack_faults.div_ceil(3) } else { ATTACK_BATCH },
             gainful_one_in: if shape.has_episodes { GAINFUL_ONE_IN } else { 1 },
-            chooses_on_search_seeds: !shape.is_campaign && !is_scaled,
+            chooses_on_search_seeds: !shape.is_campaign,
             checks: checks
                 .into_iter()
                 .filter_map(|(check, is_due)| is_due.then_some(check))
                 .collect(),
             gates_early,
+            screens_leaders: is_sliced && stress,
             // With stated faults the user has chosen the mix, and may trade one against another.
             tolerance: if is_reviewed && !shape.is_campaign {
                 Tolerance::Nothing

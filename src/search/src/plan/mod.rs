@@ -1,7 +1,7 @@
 //! What a search is to do, decided before anything runs.
 //!
-//! Flags or a campaign file give the genes, the seeds, the sizes, the method and the stages. Only
-//! this module asks whether there are episodes, a campaign or a scaled model.
+//! Flags or a campaign file give the genes, the seeds, the size, the method and the stages. Only
+//! this module asks whether there are episodes, a campaign or slices.
 
 pub(crate) mod advice;
 pub(crate) mod budget;
@@ -13,7 +13,6 @@ pub(crate) mod method;
 pub(crate) mod pace;
 pub(crate) mod request;
 pub(crate) mod seeds;
-pub(crate) mod sizes;
 mod stated;
 pub(crate) mod tolerance;
 
@@ -23,6 +22,7 @@ use std::sync::Arc;
 use hms_inputs::input_files::StackSource;
 use hms_inputs::{InputError, Inputs};
 use hms_machine::Seed;
+use hms_study::outcomes::{Extent, Size};
 use hms_study::remedies::Remedy;
 use hms_trial::ObjectiveKind;
 
@@ -33,7 +33,6 @@ pub(crate) use self::error::SearchError;
 use self::method::{Method, Shape, Stage};
 use self::request::Request;
 use self::seeds::Seeds;
-use self::sizes::Sizes;
 use crate::campaign::SearchCampaign;
 use crate::campaign::file::AlgorithmName;
 use crate::campaign::settings::{Baselines, OFFSPRING, Settings};
@@ -49,13 +48,15 @@ pub(crate) const KNEE: &str = "knee";
 pub(crate) const WINNER: &str = "winner";
 /// The version of the search method. A search does not resume a folder of another version, so that
 /// folder keeps its result.
-pub(crate) const METHOD: u32 = 12;
+pub(crate) const METHOD: u32 = 13;
 /// The default number of search trials for each gene, and the least and most in all.
 const TRIALS_PER_GENE: u64 = 7;
 const TRIALS_MIN: u64 = 700;
 const TRIALS_MAX: u64 = 2_400;
 /// The default number of search trials if each trial is one episode.
 const EPISODE_TRIALS: u64 = 2_000;
+/// The same for a large system, whose gain comes from a few policies.
+const SLICED_TRIALS: u64 = 600;
 
 /// A search that is ready to run.
 #[derive(Clone, Debug)]
@@ -75,7 +76,9 @@ pub struct SearchPlan {
     pub(crate) shares: Option<[u64; 5]>,
     pub(crate) method: Method,
     pub(crate) seeds: Seeds,
-    pub(crate) sizes: Sizes,
+    /// The size at which candidates are ranked: whole, or slices of a large system. The gate tests its
+    /// suspicions at the real rate, and the verdict has all services too.
+    pub(crate) size: Size,
     shape: Shape,
     pub(crate) request: Request,
     /// It has no objectives if they follow from the first trials of the baseline.
@@ -134,12 +137,11 @@ impl SearchPlan {
         // `goodput_kept` is read off the whole course of a run, so no run may end early.
         let needs_whole =
             objectives.iter().any(|objective| objective.kind() == Some(ObjectiveKind::GoodputKept));
-        let sizes =
-            if request.full_size || needs_whole { Sizes::default() } else { Sizes::of(inputs) };
+        let is_sliced = !request.full_size && !needs_whole && Size::is_large(inputs);
 
         let has_episodes = scenario.episodes.is_some();
         let default_trials = if has_episodes {
-            EPISODE_TRIALS
+            if is_sliced { SLICED_TRIALS } else { EPISODE_TRIALS }
         } else {
             (TRIALS_PER_GENE * space.genes.len() as u64).clamp(TRIALS_MIN, TRIALS_MAX)
         };
@@ -161,7 +163,7 @@ impl SearchPlan {
             space,
             criteria,
             settings: request.settings(&usual).map_err(SearchError::Request)?,
-            shape: Shape { is_campaign: false, has_episodes, sizes },
+            shape: Shape { is_campaign: false, has_episodes, is_sliced },
         })?;
         Ok(SearchPlan { left_out, ..plan }.with_shares())
     }
@@ -191,7 +193,7 @@ impl SearchPlan {
             shares: None,
             method: Method::new(shape, inputs, &settings, search_trials, stress),
             seeds: Seeds::new(shape, inputs, &settings),
-            sizes: shape.sizes,
+            size: if shape.is_sliced { Size::Thinned(Extent::Slice) } else { Size::Whole },
             shape,
             request,
             criteria,
@@ -314,6 +316,11 @@ impl SearchPlan {
         }
     }
 
+    /// Whether candidates are ranked on slices of the system.
+    pub(crate) fn is_sliced(&self) -> bool {
+        self.shape.is_sliced
+    }
+
     pub(crate) fn last_phase(&self) -> usize {
         self.conditions.len() - 1
     }
@@ -365,8 +372,8 @@ impl SearchPlan {
                 text += &format!("compared = {}\n", toml::Value::from(variants));
             }
         }
-        if self.sizes.are_scaled() {
-            text += &format!("divisor = {}\n", self.sizes.search.divisor());
+        if self.is_sliced() {
+            text += "slices = true\n";
         }
         if self.request.no_stress {
             text += "stress = false\n";

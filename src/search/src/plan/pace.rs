@@ -43,7 +43,12 @@ pub struct Estimate {
 /// Whether a search takes long enough to say so at its start.
 pub(crate) fn is_worth_announcing(plan: &SearchPlan) -> bool {
     let events = estimate(plan.inputs()).events * plan.expected_trials() as f64;
-    plan.sizes.are_scaled() || events >= EVENTS_MIN
+    plan.is_sliced() || events >= EVENTS_MIN
+}
+
+/// The sizes that [`BySize`] counts.
+fn sizes_of(plan: &SearchPlan) -> [Size; 3] {
+    [plan.size, plan.size.at_real_rate(), plan.size.with_all_services()]
 }
 
 impl Pace {
@@ -52,31 +57,25 @@ impl Pace {
         let inputs = plan.inputs();
         let simulated = if inputs.stack().systems.is_empty() { 1.0 } else { SIMULATED };
         let time = |size: Size| size.seconds_of_run(inputs) / workers as f64;
-        if !plan.sizes.are_scaled() {
+        if !plan.is_sliced() {
             return Pace([simulated * time(Size::Whole); 3]);
         }
 
-        // Only the requests of a settled run end early. Its set-up and its probes take as long.
         let share = if hms_trial::is_stationary(inputs.scenario()) { UNTIL_SETTLED } else { 1.0 };
-        let whole = time(plan.sizes.verdict);
-        let scaled = |size: Size| {
-            let to_end = time(size);
-            let of_requests = to_end.min(whole / f64::from(size.divisor()));
-            simulated * (to_end - (1.0 - share) * of_requests)
-        };
+        let [ranking, tests, whole] = sizes_of(plan).map(time);
 
         // Next to no trial of a verdict repeats another, and those without a fault never settle.
         let with_faults = plan.seeds.held_out_min as f64;
         let without = ((Condition::ALL.len() - 1) * plan.seeds.held_out_others) as f64;
         let verdict = whole * (share * with_faults + without) / (with_faults + without);
-        Pace([scaled(plan.sizes.search), scaled(plan.sizes.survivors), verdict])
+        Pace([simulated * share * ranking, simulated * share * tests, verdict])
     }
 
     /// The same, corrected by the trials that have run since.
     pub(crate) fn updated(self, plan: &SearchPlan, table: &Table<'_>) -> Pace {
         let mut seconds = self.0;
-        for (seconds, size) in seconds.iter_mut().zip(plan.sizes.all()) {
-            let Some((observed, trials)) = table.pace(size.divisor()) else { continue };
+        for (seconds, size) in seconds.iter_mut().zip(sizes_of(plan)) {
+            let Some((observed, trials)) = table.pace(size) else { continue };
             let weight = if *seconds > 0.0 { WEIGHT_OF_START } else { 0.0 };
             *seconds = (weight * *seconds + trials as f64 * observed) / (weight + trials as f64);
         }
@@ -150,7 +149,7 @@ impl Pace {
         let time = self.time_after(plan, None).min(limit.unwrap_or(Duration::MAX));
         let cores = hms_machine::format::counted(workers, "core");
         let mut text = format!("This search takes about {} on {cores}.", rough_time(time));
-        if plan.sizes.are_scaled() && limit.is_none() {
+        if plan.is_sliced() && limit.is_none() {
             text += " A small gain takes longer to confirm.";
         }
 

@@ -40,18 +40,18 @@ const VALIDATION_EPISODES: usize = 27;
 const SENSITIVITY_EPISODES: usize = 9;
 /// The most seeds of the curves of a winner's changes.
 const CURVE_SEEDS_MAX: usize = 30;
-/// After a search on a scaled model: the fewest held-out seeds without episodes, and with them,
+/// After a search on slices: the fewest held-out seeds without episodes, and with them,
 /// which is one of each kind.
 pub(crate) const CASES_MIN: usize = 12;
 const EPISODES_MIN: usize = 15;
-/// The held-out episodes in which a winner on a scaled model may show harm. Those that the verdict
-/// does not need for its test run at the size of the choice.
+/// The held-out episodes in which a winner on slices may show harm. Those that the verdict
+/// does not need for its test run as slices.
 const EPISODES_WATCHED: usize = 36;
 /// The factor by which the cases of a verdict may grow.
 const CASES_GROWTH_MAX: usize = 4;
-/// The held-out seeds of each other condition after a search on a scaled model. Few are enough,
+/// The held-out seeds of each other condition after a search on slices. Few are enough,
 /// since one run at full size has as many requests as many small ones.
-const SCALED_OTHERS: usize = 2;
+const SLICED_OTHERS: usize = 2;
 
 /// The seeds on which candidates are compared.
 #[derive(Clone, Copy, Debug)]
@@ -98,7 +98,7 @@ pub(crate) struct Seeds {
     pub(crate) held_out_others: usize,
     /// The fewest held-out seeds that run at any size.
     pub(crate) held_out_watched: usize,
-    /// How many held-out seeds run the higher load at the size of the choice.
+    /// How many held-out seeds run the higher load thinned.
     pub(crate) held_out_higher_load: usize,
     /// How many seeds each fault of the stress test runs at first.
     pub(crate) stress: usize,
@@ -135,32 +135,31 @@ impl Seeds {
     /// Decides how many seeds each stage gets, and draws the search and validation seeds. The
     /// held-out seeds are drawn later, by [`Seeds::held_out`].
     pub(super) fn new(shape: Shape, inputs: &Inputs, settings: &Settings) -> Seeds {
-        let is_scaled = shape.sizes.are_scaled();
+        let is_sliced = shape.is_sliced;
         let mut scale = 1;
         let mut members = settings.member_seeds();
         let mut validation = settings.validation as usize;
         if shape.has_episodes {
             scale = Seeds::scale(settings);
             members = scale * MEMBER_EPISODES;
-            // On a scaled model, only the choice sees a larger size.
-            validation = scale.max(if is_scaled { 2 } else { 1 }) * VALIDATION_EPISODES;
+            validation = scale * VALIDATION_EPISODES;
         }
         let mut search_max = scale * settings.most_seeds() as usize;
-        if shape.has_episodes && !shape.is_campaign && !is_scaled {
+        if shape.has_episodes && !shape.is_campaign {
             // Polishing adds episodes, since one that is rare may hold much of the loss.
             search_max *= 2;
         }
 
         let held_out = scale * settings.held_out as usize;
         let others = Seeds::others_among(held_out, scale);
-        let held_out_min = match (is_scaled, shape.has_episodes) {
+        let held_out_min = match (is_sliced, shape.has_episodes) {
             (false, _) => held_out,
             (true, false) => CASES_MIN,
             (true, true) => EPISODES_MIN,
         };
         let held_out_watched =
-            if is_scaled && shape.has_episodes { EPISODES_WATCHED } else { held_out_min };
-        let held_out_max = match (is_scaled, shape.has_episodes) {
+            if is_sliced && shape.has_episodes { EPISODES_WATCHED } else { held_out_min };
+        let held_out_max = match (is_sliced, shape.has_episodes) {
             (true, _) => CASES_GROWTH_MAX * held_out_watched,
             // A change may help in one kind of episode only, of which a small verdict has too few.
             (false, true) => CASES_GROWTH_MAX.max(scale) * settings.held_out as usize,
@@ -181,8 +180,8 @@ impl Seeds {
             held_out_min,
             held_out_max,
             held_out_watched,
-            held_out_others: if is_scaled { SCALED_OTHERS } else { others },
-            held_out_higher_load: if is_scaled { CASES_MIN } else { others },
+            held_out_others: if is_sliced { SLICED_OTHERS } else { others },
+            held_out_higher_load: if is_sliced { CASES_MIN } else { others },
             stress: others.min(HELD_OUT_OTHERS),
             sensitivity: scale * SENSITIVITY_EPISODES,
             gate: GATE_SEED,

@@ -9,7 +9,6 @@ use hms_study::trials::Measured;
 use super::criteria::Criteria;
 use super::method::Shape;
 use super::request::Request;
-use super::sizes::Sizes;
 use super::{Parts, SearchError, SearchPlan};
 use crate::campaign::SearchCampaign;
 use crate::campaign::compared::Compared;
@@ -40,7 +39,7 @@ impl SearchPlan {
             space: campaign.space.clone(),
             criteria: Criteria::of_campaign(campaign),
             settings,
-            shape: Shape { is_campaign: true, has_episodes: false, sizes: Sizes::default() },
+            shape: Shape { is_campaign: true, has_episodes: false, is_sliced: false },
         })?;
         Ok(SearchPlan { campaign: Some(Arc::new(campaign.clone())), ..plan })
     }

@@ -128,7 +128,7 @@ impl<'a> Trials<'a> {
             plan,
             table,
             phase: 0,
-            size: plan.sizes.search,
+            size: plan.size,
             variants: BTreeMap::new(),
             known: BTreeMap::new(),
             hazards: Vec::new(),
@@ -151,7 +151,7 @@ impl<'a> Trials<'a> {
     pub(crate) fn for_verdict_in(&self, phase: usize) -> Result<Self, Stopped> {
         let mut trials = Trials::in_phase(self.plan, self.table, phase)?;
         trials.criteria.objectives.clone_from(&self.criteria.objectives);
-        Ok(Trials { size: self.plan.sizes.verdict, ..trials })
+        Ok(Trials { size: self.plan.size.with_all_services(), ..trials })
     }
 
     /// Goes on with the hazards of another part of the search. Returns its own.
@@ -183,11 +183,6 @@ impl<'a> Trials<'a> {
     ) -> Result<Option<T>, Stopped> {
         let table = self.table;
         table.within(Allowance::default(), || work(self))
-    }
-
-    /// Goes on at another size. Returns the one before.
-    pub(crate) fn resize(&mut self, size: Size) -> Size {
-        std::mem::replace(&mut self.size, size)
     }
 
     fn key(&self, changes: &Changes, variant: impl Into<Variant>) -> Key {

@@ -70,7 +70,7 @@ pub(crate) struct Stored {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     held_out: Option<(Vec<u64>, usize)>,
     /// How much of each of their trials was simulated.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "upgrade::size")]
     pub(crate) size: Size,
     /// What the changes may make worse.
     #[serde(default)]
@@ -152,10 +152,10 @@ impl Stored {
         let mut objectives =
             result.confirmation.outcomes.iter().map(|outcome| outcome.objective.clone());
 
-        // Episodes stratify the held-out seeds, a scaled search varies their number, and a verdict
+        // Episodes stratify the held-out seeds, a search on slices varies their number, and a verdict
         // that has failed uses them up. An export cannot derive such seeds from the master seed alone.
         let keeps_seeds = result.confirmation.family.is_some()
-            || plan.sizes.are_scaled()
+            || plan.is_sliced()
             || result.effort.earlier_verdicts > 0;
         let held_out = keeps_seeds.then(|| {
             let seeds = result.confirmation.seeds.iter().map(|seed| seed.0);
@@ -180,7 +180,7 @@ impl Stored {
             allows_duplicates: plan.criteria.allows_duplicates,
             second_replicas: plan.criteria.second_replicas,
             campaign: plan.campaign().map(Frozen::of),
-            size: plan.sizes.verdict,
+            size: plan.size.with_all_services(),
             tolerance: result.tolerance,
             under_stress: result.stress_warning(),
             second_answer: result.second_answers().next().map(|point| point.point),
@@ -364,7 +364,7 @@ impl Recommendation {
         let mut objection = self.tolerance.objection(&findings, Evidence::Verdict);
         if scenarios[0].scenario().episodes.is_some() && objection.is_none() {
             let model = scenarios[0].with_seed(GATE_SEED);
-            let findings = review(&table, &model, stack, &criteria, Size::Whole)?.findings;
+            let findings = review(&table, &model, stack, &criteria, true)?.findings;
             objection = self.tolerance.objection(&findings, Evidence::Review);
             setbacks.extend(findings.iter().flat_map(Judged::setbacks));
         }

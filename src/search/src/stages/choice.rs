@@ -22,18 +22,12 @@ impl Run<'_> {
     pub(super) fn choose(&mut self) -> Result<(), Stopped> {
         self.show(Phase::Choosing);
         let finalists = self.within(self.share, |run| {
-            let Self { plan, search, trials, guard, .. } = run;
-            if plan.sizes.are_scaled() {
-                super::survivors::choose(trials, search)
-            } else {
-                let track =
-                    Track { seeds: &search.choice_seeds(), scoring: search.scoring.clone() };
-                let mut entrants = entrants(trials, search);
-                entrants.extend(
-                    guard.last_passed().filter(|passed| !entrants.contains(passed)).cloned(),
-                );
-                choose_among(trials, search, &track, &entrants)
-            }
+            let Self { search, trials, guard, .. } = run;
+            let track = Track { seeds: &search.choice_seeds(), scoring: search.scoring.clone() };
+            let mut entrants = entrants(trials, search);
+            entrants
+                .extend(guard.last_passed().filter(|passed| !entrants.contains(passed)).cloned());
+            choose_among(trials, search, &track, &entrants)
         })?;
 
         // Without room for a choice, the generations have made it.
@@ -54,7 +48,7 @@ impl Run<'_> {
 /// The finalists of the generations. Without any, it is the best child that exceeds a limit: the
 /// verdict warns of that, and users may prefer it to no gain at all. A collapse is more than a cost,
 /// a campaign has stated its limits itself, and a repair has to keep them.
-pub(super) fn entrants(trials: &Trials<'_>, search: &Search<'_>) -> Vec<Changes> {
+fn entrants(trials: &Trials<'_>, search: &Search<'_>) -> Vec<Changes> {
     let finalists = search.finalists();
     if !finalists.is_empty() || trials.plan.method.has_stated_limits || trials.hazards() > 0 {
         return finalists;
@@ -103,7 +97,7 @@ pub(crate) fn choose_among(
 }
 
 /// Sorts the seeds by a `figure` of the baseline's and the candidate's results, the highest first.
-pub(crate) fn cases_by(
+fn cases_by(
     trials: &mut Trials<'_>,
     candidate: &Changes,
     seeds: &[Seed],
@@ -148,7 +142,7 @@ pub(crate) fn cases_for_shares(
     choice_seeds: &[Seed],
 ) -> Result<Vec<Seed>, Stopped> {
     let mut cases = trials.plan.seeds.validation.clone();
-    if trials.plan.sizes.are_scaled() {
+    if trials.plan.is_sliced() {
         cases = gainful_cases(trials, scoring, winner, &cases)?;
     }
 

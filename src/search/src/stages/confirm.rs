@@ -63,7 +63,7 @@ impl Run<'_> {
     /// have been rejected for that in a race. Returns whether there is one.
     fn object_to_limits(&mut self, confirmation: &Confirmation) -> Result<bool, Stopped> {
         // A pick is judged as it is, and the few seeds of a large system prove too little.
-        if self.guard.tolerance == Tolerance::Picked || self.plan.sizes.are_scaled() {
+        if self.guard.tolerance == Tolerance::Picked || self.plan.is_sliced() {
             return Ok(false);
         }
 
@@ -103,7 +103,7 @@ impl Run<'_> {
             criteria: self.trials.criteria(),
             conditions: &plan.conditions[plan.last_phase()],
             sample,
-            size: plan.sizes.verdict,
+            size: plan.size.with_all_services(),
         };
         let stack = plan.space.apply(self.winner());
         let confirmation = hearing.compare(&stack)?;
@@ -137,7 +137,7 @@ impl Run<'_> {
         let Some(time_left) = self.time_left() else { return needed };
 
         // Each case takes two trials, and about one more for the rest of the verdict.
-        let fewest = if self.plan.sizes.are_scaled() { CASES_MIN } else { seeds.held_out_min };
+        let fewest = if self.plan.is_sliced() { CASES_MIN } else { seeds.held_out_min };
         let in_time = (self.pace().verdict_trials_in(time_left) / 3).max(fewest);
         if in_time < needed {
             self.effort.ended = SearchEnd::Time;
@@ -149,16 +149,16 @@ impl Run<'_> {
     /// gained anything in them. Such a stop confirms nothing, so the test keeps its level.
     fn is_futile(&mut self, seeds: &[Seed]) -> Result<bool, Stopped> {
         let plan = self.plan;
-        if !plan.sizes.are_scaled() || seeds.len() <= plan.seeds.held_out_min {
+        if !plan.is_sliced() || seeds.len() <= plan.seeds.held_out_min {
             return Ok(false);
         }
 
         let winner = self.winner().clone();
         let scoring = self.scoring_of_gains();
         let first = Sample::new(&seeds[..plan.seeds.held_out_min], &[]);
-        let rated = self
-            .trials
-            .at(plan.sizes.verdict, |trials| rate_one(trials, &scoring, &winner, first))?;
+        let rated = self.trials.at(plan.size.with_all_services(), |trials| {
+            rate_one(trials, &scoring, &winner, first)
+        })?;
         Ok(rated.gain < 0.0)
     }
 
@@ -167,12 +167,13 @@ impl Run<'_> {
     fn run_held_out(&mut self, sample: Sample<'_>, further: &[Seed]) -> Result<(), Stopped> {
         let winner = &[self.winner().clone()];
 
-        // The verdict may have few cases at the higher load. So more of them run at the cheaper
-        // size of the choice, to find collapses.
+        // The verdict may have few cases at the higher load. So more of them run thinned,
+        // to find collapses.
         let more = &sample.scenario[..self.plan.seeds.held_out_higher_load];
         self.trials
             .run(winner, &[(Condition::HigherLoad, more), (Condition::Scenario, further)])?;
 
-        self.trials.at(self.plan.sizes.verdict, |trials| trials.run(winner, &sample.batches()))
+        self.trials
+            .at(self.plan.size.with_all_services(), |trials| trials.run(winner, &sample.batches()))
     }
 }

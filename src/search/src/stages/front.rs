@@ -60,7 +60,7 @@ fn validate(
     winner: Rated,
     sample: Sample<'_>,
 ) -> Result<Vec<Rated>, Stopped> {
-    let found = trials.at(trials.plan.sizes.search, |trials| of_search(trials, search));
+    let found = of_search(trials, search);
     let mut ranked = rank(trials, &search.scoring, &found, sample)?;
     let beats = |first: &Changes, second: &Changes| is_no_worse(trials, first, second, sample);
     ranked.retain(|candidate| candidate.is_feasible() && !beats(BASELINE, &candidate.changes));

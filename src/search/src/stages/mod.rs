@@ -4,7 +4,7 @@
 //! |---|---|---|---|
 //! | evolve | `generations`, `evolve` | search | breeds and races candidates; shows the leader to the gate early |
 //! | polish | `polishing`, `evolve` | search | takes single steps from the leader until none gains |
-//! | choose | `choice`, `survivors` | validation | finds the winner and its fewest changes |
+//! | choose | `choice` | validation | finds the winner and its fewest changes |
 //! | front | `front` | validation | the Pareto front |
 //! | guard | `guard`, `attack` | its own | the gate: looks for harm, and has what causes it repaired |
 //! | confirm | `confirm`, `verdict` | held out | compares the winner with the baseline |
@@ -30,7 +30,6 @@ pub(crate) mod generations;
 pub(crate) mod guard;
 mod polishing;
 pub(crate) mod second_replicas;
-mod survivors;
 mod unfinished;
 pub(crate) mod verdict;
 

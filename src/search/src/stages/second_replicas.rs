@@ -120,7 +120,7 @@ impl Run<'_> {
         let count = self.cases_needed(changes, scoring);
         let seeds = plan.seeds.held_out(changes, self.effort.earlier_verdicts, count);
         let sample = Sample::new(&seeds, &seeds[..plan.seeds.held_out_others]);
-        self.trials.at(plan.sizes.verdict, |trials| {
+        self.trials.at(plan.size.with_all_services(), |trials| {
             trials.run(std::slice::from_ref(changes), &sample.batches())
         })?;
         let hearing = Hearing {
@@ -128,7 +128,7 @@ impl Run<'_> {
             criteria: &scoring.criteria,
             conditions: &plan.conditions[plan.last_phase()],
             sample,
-            size: plan.sizes.verdict,
+            size: plan.size.with_all_services(),
         };
         let stack = plan.space.apply(changes);
         let mut confirmation = hearing.compare(&stack)?;

@@ -51,9 +51,20 @@ pub(super) static ROWS: &[Setting] = &[
     .weight(0.1)
     .cures(PROBES)
     .fields(&[Deployment.at(&["readinessProbe", "timeoutSeconds"], CountOrUnset).position(1)]),
-    plain("probes.readiness_initial_delay_seconds").acts_on(Trigger::ProbeFailure).fields(&[
-        Deployment.at(&["readinessProbe", "initialDelaySeconds"], CountOrUnset).position(2),
-    ]),
+    row(
+        "probes.readiness_initial_delay_seconds",
+        "readiness probe delay in seconds",
+        Service,
+        Counts(&[0, 5, 10, 30, 60]),
+    )
+    .acts_on(Trigger::ProbeFailure)
+    .costs(
+        Nothing("A probe that asks early only fails, unless it passes before the pod can serve."),
+        In(&[Down]),
+    )
+    .cures(&[(Refusal, 2.0), (Limit, 1.0), (Overload, 0.5)])
+    .heals(&[(Starting, 2.0)])
+    .fields(&[Deployment.at(&["readinessProbe", "initialDelaySeconds"], CountOrUnset).position(2)]),
     plain("probes.readiness_success_threshold")
         .acts_on(Trigger::ProbeFailure)
         .fields(&[Deployment.at(&["readinessProbe", "successThreshold"], CountOrUnset)]),

@@ -20,7 +20,7 @@ use super::ranked;
 use super::reach::Touch;
 use super::sample::repeats_writes;
 use super::sites::{self, Choice, SERVICE_STALL};
-use super::size::Size;
+use super::size::{Extent, Size};
 
 // The numbers of cases and sites are chosen by hand. More of them find rarer harm and take longer;
 // the contract above holds for any choice. `tests/cli/review.rs` has harm that must be found.
@@ -138,7 +138,7 @@ impl<'g, 'a> Examination<'g, 'a> {
         if let Some(commonest) = runs.values_mut().max() {
             *commonest += closer;
         }
-        *runs.entry(self.grid.judging).or_default() += 4 * LOOKS[0].cases;
+        *runs.entry(Size::Whole).or_default() += 4 * LOOKS[0].cases;
         runs
     }
 
@@ -146,7 +146,7 @@ impl<'g, 'a> Examination<'g, 'a> {
     /// always among them.
     pub fn run(&mut self) -> Result<Vec<(Suspicion, Test)>, GridError> {
         self.explore()?;
-        self.repeat_harm_of_cones()?;
+        self.repeat_harm_of_parts()?;
 
         let mut worse: Vec<Suspicion> = Vec::new();
         let mut open = Vec::new();
@@ -173,7 +173,7 @@ impl<'g, 'a> Examination<'g, 'a> {
                     }
                     cleared => cleared,
                 }
-            } else if self.grid.is_on_cone(suspicion.site) {
+            } else if self.grid.is_on_part(suspicion.site) {
                 self.settle(suspicion)?
             } else {
                 Test::Inconclusive
@@ -207,12 +207,12 @@ impl<'g, 'a> Examination<'g, 'a> {
     }
 
     /// One collapse or duplicate write is harm, and new cases may not show it again. So the cases in
-    /// which a cone has one run on all services, until these have it too.
-    fn repeat_harm_of_cones(&mut self) -> Result<(), GridError> {
+    /// which a part has one run on all services, until these have it too.
+    fn repeat_harm_of_parts(&mut self) -> Result<(), GridError> {
         for figure in [Figure::Collapse, Figure::DuplicateWrites] {
             for site in self.sites() {
-                if self.grid.is_on_cone(site) && self.has_plain_harm(site, figure) {
-                    self.grid.leave_cone(&self.sides, site)?;
+                if self.grid.is_on_part(site) && self.has_plain_harm(site, figure) {
+                    self.grid.leave_part(&self.sides, site)?;
                     if self.has_plain_harm(site, figure) {
                         break;
                     }
@@ -232,8 +232,10 @@ impl<'g, 'a> Examination<'g, 'a> {
     /// single one can be below the threshold for *worse*, and only few suspicions are tested.
     fn harm_below_threshold(&self) -> Vec<(Suspicion, Test)> {
         let mut found = Vec::new();
-        let is_judged =
-            |site: &usize| [Size::Whole, self.grid.judging].contains(&self.grid.sites[*site].size);
+        let is_judged = |site: &usize| {
+            [self.grid.judging(*site), Size::Real(Extent::All)]
+                .contains(&self.grid.sites[*site].size)
+        };
         for site in self.sites().into_iter().filter(is_judged) {
             for figure in [Figure::Collapse, Figure::DuplicateWrites] {
                 let (suspicion, _) = self.weigh(self.sides, site, figure);
@@ -424,7 +426,7 @@ impl<'g, 'a> Examination<'g, 'a> {
 
     /// Adds cases while a figure looks worse. That can clear it, but proves nothing against it.
     fn settle(&mut self, suspicion: Suspicion) -> Result<Test, GridError> {
-        self.grid.leave_cone(&self.sides, suspicion.site)?;
+        self.grid.leave_part(&self.sides, suspicion.site)?;
         for Look { cases, .. } in LOOKS {
             self.grid.run(&self.sides, [(suspicion.site, cases)])?;
             if self.rise_size(self.sides, suspicion) < 1.0 {
@@ -498,7 +500,7 @@ mod tests {
     fn harm_is_found_on_a_cone_and_judged_with_all_services() {
         examine("[[override]]\nservice = \"s7\"\nreplicas = 1", |mut examination| {
             let down = examination.grid.position(Fault::Episode(EpisodeKind::Down), Some("s7"));
-            assert!(examination.grid.is_on_cone(down.unwrap()));
+            assert!(examination.grid.is_on_part(down.unwrap()));
 
             let found = examination.run().unwrap();
             assert!(found.iter().any(|(_, test)| *test == Test::Significant), "{found:?}");
@@ -546,10 +548,10 @@ mod tests {
             let is_harmed =
                 |site: &usize| examination.has_plain_harm(*site, Figure::DuplicateWrites);
             let mut sites = examination.sites().into_iter().filter(is_harmed);
-            let site = sites.find(|site| examination.grid.is_on_cone(*site)).unwrap();
+            let site = sites.find(|site| examination.grid.is_on_part(*site)).unwrap();
             let first_seed = examination.grid.seed(site, 0);
 
-            examination.repeat_harm_of_cones().unwrap();
+            examination.repeat_harm_of_parts().unwrap();
             assert_eq!(examination.grid.sites[site].size, Size::Whole);
             assert_eq!(examination.grid.seed(site, 0), first_seed);
             assert!(examination.has_plain_harm(site, Figure::DuplicateWrites));

@@ -19,7 +19,7 @@ use super::cases::Cases;
 use super::reach::Reach;
 use super::reading::{LONG_RUN, Reading};
 use super::sites::OVERLOAD;
-use super::size::Size;
+use super::size::{Extent, Size};
 use super::table::{Stopped, Table};
 use crate::units::time_text;
 
@@ -138,8 +138,14 @@ pub struct Site {
 }
 
 impl Site {
-    /// A site to be [added](Grid::add).
-    pub(super) fn new(fault: Fault, service: Option<String>, size: Size) -> Site {
+    /// A site to be [added](Grid::add), in a grid that begins at the size `screening`.
+    pub(super) fn new(fault: Fault, service: Option<String>, screening: Size) -> Site {
+        // Thinning rounds limits and workers up, so only the real rate shows what is too few.
+        let size = match fault {
+            Fault::None => Size::Whole,
+            Fault::Episode(kind) if kind.is_of_loads() => screening.at_real_rate(),
+            Fault::Stated | Fault::Episode(_) => screening,
+        };
         Site {
             service,
             fault,
@@ -189,8 +195,8 @@ pub struct Grid<'a> {
     next_added_seed: u64,
     /// The size at which a site begins.
     pub(super) screening: Size,
-    /// The size at which it is judged.
-    pub(super) judging: Size,
+    /// Whether a site is judged on the services with which it was screened, and not whole.
+    judges_parts: bool,
     sides: Vec<Inputs>,
     /// The model with each list of values set. Sides that change only the stack share these.
     models: BTreeMap<Sets, Inputs>,
@@ -299,11 +305,10 @@ impl<'a> Grid<'a> {
             }
         }
         keys.shared_sort_by_key(|(fault, service)| (*service, *fault));
-        let screening = Size::for_screening(&with_episodes);
+        let is_large = Size::is_large(&with_episodes);
+        let screening = if is_large { Size::Thinned(Extent::All) } else { Size::Whole };
         let site = |&(fault, service): &(Fault, Option<ServiceId>)| {
-            // Limits do not scale exactly, and one that is too low shows here.
-            let size = if fault == Fault::None { Size::Whole } else { screening };
-            Site::new(fault, service.map(|id| stated.services[id.index()].name.clone()), size)
+            Site::new(fault, service.map(|id| stated.services[id.index()].name.clone()), screening)
         };
         let first_seed = model.seed().0.wrapping_mul(SEED_STRIDE);
         Ok(Grid {
@@ -316,7 +321,7 @@ impl<'a> Grid<'a> {
             next_seed: first_seed,
             next_added_seed: first_seed,
             screening,
-            judging: Size::Whole,
+            judges_parts: false,
             model,
             sides: Vec::new(),
             models: BTreeMap::from([(sets, with_episodes)]),
@@ -325,14 +330,16 @@ impl<'a> Grid<'a> {
         })
     }
 
-    /// Judges sites at a smaller size than the whole, if they are screened at a still smaller one.
+    /// In a large model, judges each site on the services with which it was screened. That saves
+    /// time, but leaves out the errors of the other services.
     #[must_use]
-    pub fn judged_at(mut self, size: Size) -> Self {
-        if (2..self.screening.divisor()).contains(&size.divisor()) {
-            self.judging = size;
-            self.sites[0].size = size;
-        }
-        self
+    pub fn judged_on_parts(self) -> Self {
+        Grid { judges_parts: self.is_large(), ..self }
+    }
+
+    /// The size at which a site is judged. It has the real rate.
+    pub(super) fn judging(&self, position: usize) -> Size {
+        if self.judges_parts { self.sites[position].size.at_real_rate() } else { Size::Whole }
     }
 
     /// Adds a version of the whole model.
@@ -379,8 +386,7 @@ impl<'a> Grid<'a> {
         let total = |each: &dyn Fn(Size) -> f64| -> f64 {
             runs.iter().map(|(size, count)| *count as f64 * each(*size)).sum()
         };
-        let in_whole_runs = total(&|size| 1.0 / f64::from(size.divisor()));
-        if estimate(&self.model).events * in_whole_runs < EVENTS_TIMED_MIN {
+        if estimate(&self.model).events * total(&|_| 1.0) < EVENTS_TIMED_MIN {
             return None;
         }
 
@@ -578,14 +584,14 @@ impl<'a> Grid<'a> {
         })
     }
 
-    /// Whether sites are screened with fewer requests.
+    /// Whether sites are screened with fewer requests where they have too many.
     pub(super) fn is_large(&self) -> bool {
         self.screening != Size::Whole
     }
 
-    /// Runs the cases of a site again with all services, if they have run on a cone.
-    pub(super) fn leave_cone(&mut self, sides: &[Side], position: usize) -> Result<(), GridError> {
-        if !self.is_on_cone(position) {
+    /// Runs the cases of a site again with all services, if they have run on a part.
+    pub(super) fn leave_part(&mut self, sides: &[Side], position: usize) -> Result<(), GridError> {
+        if !self.is_on_part(position) {
             return Ok(());
         }
 
@@ -595,16 +601,17 @@ impl<'a> Grid<'a> {
         self.run(sides, [(position, cases)])
     }
 
-    pub(super) fn is_on_cone(&self, position: usize) -> bool {
-        matches!(self.sites[position].size, Size::Cone { .. })
+    pub(super) fn is_on_part(&self, position: usize) -> bool {
+        self.sites[position].size.extent() != Extent::All
     }
 
-    /// Ends the screening of a site: it begins again, with new cases, all services, and all
-    /// requests unless it is [judged](Grid::judged_at) with fewer.
+    /// Ends the screening of a site: it begins again with new cases, at the real rate, and with all
+    /// services unless it is [judged on its part](Grid::judged_on_parts).
     pub fn use_full_size(&mut self, position: usize) {
+        let judging = self.judging(position);
         let site = &mut self.sites[position];
-        if site.size != Size::Whole && site.size != self.judging {
-            site.size = self.judging;
+        if site.size != judging {
+            site.size = judging;
             site.seeds.clear();
             self.readings.retain(|(_, site), _| *site != position);
         }

@@ -44,6 +44,6 @@ pub use reactions::Reactions;
 pub use reading::{FALLBACK_PRICE, Reading};
 pub use remote::{Workers, run_job};
 pub use sample::SERVICES_SAMPLED;
-pub use sites::{is_reviewed, screen_on_cones};
-pub use size::Size;
+pub use sites::{is_reviewed, screen_on_parts};
+pub use size::{Extent, Size};
 pub use table::{Allowance, Stopped, Table};

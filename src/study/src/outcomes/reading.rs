@@ -10,7 +10,6 @@ use hms_scenario::model::Scenario;
 use hms_settings::Symptom;
 use hms_sim::world::Stage;
 use hms_trial::judgement::Impact;
-use hms_trial::scaled::Scale;
 use hms_trial::{Entry, Figure, ObjectiveKind, Outcome, Restoration, SeriesRow};
 
 use super::reuse::Footprint;
@@ -47,6 +46,8 @@ pub struct Reading {
     pub impact: Arc<Impact>,
     /// The values of the scenario's SLOs.
     pub slos: Values,
+    /// The requests at the real rate that each simulated one stands for.
+    pub divisor: f64,
     services: Vec<f64>,
     /// Seconds and error rate in turn.
     curve: Vec<f64>,
@@ -56,7 +57,7 @@ pub struct Reading {
 impl Reading {
     /// Its key in the cache.
     pub(super) fn id(inputs: &Inputs, size: Size) -> String {
-        let text = format!("reading 7 of {} at {size:?}", inputs.run_id());
+        let text = format!("reading 8 of {} at {size:?}", inputs.run_id());
         blake3::hash(text.as_bytes()).to_hex()[..32].into()
     }
 
@@ -66,27 +67,35 @@ impl Reading {
         size: Size,
         watch: &(dyn Fn(Step) -> bool + Sync),
     ) -> Option<Simulated> {
-        let (trial, scale) = size.trial(inputs);
+        let (trial, thinning) = size.trial(inputs);
+        let divisor = thinning.divisor();
         let scenario = &trial.scenario;
         let mut footprint = None;
         let measured = trials::run_and_read(&trial, watch, |outcome| {
-            footprint = Footprint::of(&trial, outcome);
-            let entries = scale.entries(scenario, outcome).into_iter().flat_map(Entry::to_values);
-            let services = of_services(scenario, outcome, &scale).into_iter().flatten();
+            footprint = Footprint::of(&trial, thinning, outcome);
+            let of_entry = |entry| Entry::of(scenario, &outcome.recorder, entry).to_values();
+            let entries = hms_trial::entries(scenario).into_iter().flat_map(of_entry);
+            let services = of_services(scenario, outcome, divisor).into_iter().flatten();
             let faults = outcome.restorations(&scenario.run).flat_map(|fault| fault.to_values());
             let further = outcome.further_figures(scenario);
-            let at_full_size = |figure: &Figure| {
-                Some(scale.at_full_size(*further.get(&figure.name)?, figure.scaling()))
+
+            // Of all figures, only the goodput falls with the rate.
+            let mut objectives: Values = outcome.objectives.iter().map(|own| own.value).collect();
+            let goodput = &mut objectives[ObjectiveKind::Goodput.index()];
+            *goodput = goodput.map(|rate| divisor * rate);
+            let at_real_rate = |figure: &Figure| {
+                Some(further.get(&figure.name)? * if figure.is_goodput() { divisor } else { 1.0 })
             };
+
             let lists: [Values; 8] = [
-                scale.objectives(outcome).collect(),
+                objectives,
                 entries.map(Some).collect(),
-                vec![Some(lost_replicas(scenario, outcome))],
+                vec![Some(lost_replicas(scenario, outcome)), Some(divisor)],
                 outcome.slos.clone(),
                 services.map(Some).collect(),
                 curve(scenario, outcome).into_iter().flatten().map(Some).collect(),
                 faults.collect(),
-                further_figures(inputs).iter().map(at_full_size).collect(),
+                further_figures(inputs).iter().map(at_real_rate).collect(),
             ];
             lists.iter().flat_map(|list| [&[Some(list.len() as f64)], &list[..]].concat()).collect()
         })?;
@@ -103,13 +112,14 @@ impl Reading {
         let numbers = |list: Values| Vec::from_iter(list.into_iter().flatten());
         let objectives = next_list();
         let entries = numbers(next_list()).chunks(Entry::VALUES).map(Entry::from_values).collect();
-        let lost_replicas = numbers(next_list())[0];
+        let [lost_replicas, divisor] = numbers(next_list()).try_into().expect("there are two");
         let restarts = ObjectiveKind::Restarts.value_in(&objectives).unwrap_or(0.0);
         let async_loss = ObjectiveKind::AsyncLoss.value_in(&objectives).unwrap_or(0.0);
         Reading {
             objectives,
             impact: Arc::new(Impact { entries, lost_replicas, restarts, async_loss }),
             slos: next_list(),
+            divisor,
             services: numbers(next_list()),
             curve: numbers(next_list()),
             faults: next_list(),
@@ -202,7 +212,8 @@ fn curve(scenario: &Scenario, outcome: &Outcome) -> Vec<[f64; 2]> {
     rows.chunks(rows.len().div_ceil(POINTS).max(1)).map(point).collect()
 }
 
-fn of_services(scenario: &Scenario, outcome: &Outcome, scale: &Scale) -> Vec<[f64; PER_SERVICE]> {
+/// Failures are counted as at the real rate, so that cases of different sizes can be added.
+fn of_services(scenario: &Scenario, outcome: &Outcome, divisor: f64) -> Vec<[f64; PER_SERVICE]> {
     let reasons = &outcome.recorder.reasons;
     let mut services = vec![[0.0; PER_SERVICE]; scenario.services.len()];
 
@@ -217,19 +228,19 @@ fn of_services(scenario: &Scenario, outcome: &Outcome, scale: &Scale) -> Vec<[f6
     }
     for ((service, symptom, is_degraded), count) in counts {
         let weight = if is_degraded { FALLBACK_PRICE } else { 1.0 };
-        services[service][symptom] += weight * count as f64;
+        services[service][symptom] += divisor * weight * count as f64;
     }
 
     for (index, values) in services.iter_mut().enumerate() {
         let Some(tally) = reasons.of(ServiceId::from_index(index)) else { continue };
         for reason in Reason::ALL {
             if let Some(symptom) = Symptom::of(reason) {
-                values[Symptom::COUNT + symptom as usize] += tally.failed_by(reason) as f64;
+                values[Symptom::COUNT + symptom as usize] +=
+                    divisor * tally.failed_by(reason) as f64;
             }
         }
         let time = tally.spent(Stage::Queue) + tally.worker_time();
-        values[PER_SERVICE - 1] =
-            scale.real_seconds(time.as_secs_f64() / tally.requests.max(1) as f64);
+        values[PER_SERVICE - 1] = time.as_secs_f64() / tally.requests.max(1) as f64;
     }
     services
 }

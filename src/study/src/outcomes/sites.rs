@@ -10,9 +10,9 @@ use hms_scenario::model::grid::{Failure, Length, Part};
 use hms_scenario::model::{EpisodeKind, Episodes, Service};
 use hms_settings::{CounterCase, Key, Value};
 use hms_stack::overrides::Scope;
-use hms_trial::cone::Cone;
 use hms_trial::genes::attempts::most_attempts;
 use hms_trial::judgement::Occasion;
+use hms_trial::part::Part as Services;
 use hms_trial::settings::effective;
 
 use super::grid::{Fault, Grid, Side, Site};
@@ -20,7 +20,7 @@ use super::ranked;
 use super::reach::Touch;
 use super::reactions::Reactions;
 use super::sample::{self, SERVICES_SAMPLED};
-use super::size::Size;
+use super::size::{Extent, Size};
 
 // The numbers of cases and sites are chosen by hand. More of them find rarer harm and take longer.
 // `tests/cli/review.rs` and `tests/cli/fault_grid.rs` have harm that must be found.
@@ -50,7 +50,7 @@ pub(super) const SERVICE_STALL: Fault = Fault::Episode(EpisodeKind::ServiceStall
 /// one case says much. Only some routes may do harm when they break, so these get more.
 const CASES_ADDED: usize = 2;
 const CASES_BROKEN_ROUTE: usize = 4;
-/// Near the capacity, chance decides much of a case's error rate.
+/// Near the capacity, chance decides much of a case's error rate, unless it has many requests.
 const CASES_OVERLOAD: usize = 6;
 pub(super) const OVERLOAD: Fault = Fault::Episode(EpisodeKind::Overload);
 const DRAIN: Fault = Fault::Episode(EpisodeKind::Drain);
@@ -85,7 +85,7 @@ pub(super) fn choose(grid: &mut Grid<'_>, sides: [Side; 2], touches: &[Touch]) -
     }
     chooser.add_idle_workloads();
     chooser.add_lengths(&reactions);
-    chooser.screen_on_cones();
+    chooser.screen_on_parts();
 
     let Chooser { grid, mut choice, .. } = chooser;
     let services = &grid.model.scenario().services;
@@ -152,7 +152,7 @@ impl<'g, 'a> Chooser<'g, 'a> {
             let is_touched = touches_at(self.touches, site).next().is_some();
             site.is_long = is_long(self.touches, site);
             let cases = match &site.service {
-                None if is_large && site.fault == Fault::None => CASES_FAR,
+                None if is_large && site.size.at_real_rate() == site.size => CASES_FAR,
                 None => CASES_WHOLE,
                 Some(name) if site.fault == SERVICE_STALL && stalling.contains(&name) => {
                     CASES_WHOLE
@@ -301,11 +301,11 @@ impl<'g, 'a> Chooser<'g, 'a> {
         }
     }
 
-    /// Lets the faults of services be screened on their cones, and says so.
-    fn screen_on_cones(&mut self) {
+    /// Lets the faults of services be screened on parts of the system, and says so.
+    fn screen_on_parts(&mut self) {
         let sites = self.choice.first_cases.iter().map(|(site, _)| *site);
         if !self.changed.is_empty()
-            && screen_on_cones(self.grid, sites, &self.sides, self.touches, &self.changed)
+            && screen_on_parts(self.grid, sites, &self.sides, self.touches, &self.changed)
         {
             let sample = self.choice.note_on_sample.take().into_iter();
             self.choice.note_on_sample =
@@ -316,7 +316,7 @@ impl<'g, 'a> Chooser<'g, 'a> {
     fn add(&mut self, site: Site) {
         let cases = match (site.fault, site.length) {
             (Fault::Episode(EpisodeKind::BrokenRoute), None) => CASES_BROKEN_ROUTE,
-            (OVERLOAD, None) => CASES_OVERLOAD,
+            (OVERLOAD, None) if !self.grid.is_large() => CASES_OVERLOAD,
             _ => CASES_ADDED,
         };
         self.choice.first_cases.push((self.grid.add(site), cases));
@@ -346,8 +346,9 @@ impl<'g, 'a> Chooser<'g, 'a> {
 }
 
 /// In a system of many services or requests, lets the faults of services at these sites be screened
-/// on their cones. The `changed` services come busiest first. Returns whether any site has a cone.
-pub fn screen_on_cones(
+/// on their cones, or on their slices. The `changed` services come busiest first. Returns whether any
+/// site has either.
+pub fn screen_on_parts(
     grid: &mut Grid<'_>,
     sites: impl Iterator<Item = usize>,
     sides: &[Side],
@@ -372,25 +373,40 @@ pub fn screen_on_cones(
         }
     }
 
-    let divisor = grid.screening.divisor();
-    let mut sizes = BTreeMap::new();
+    let is_large = grid.is_large();
+    let mut cones = BTreeMap::new();
+    let mut has_part = false;
     for site in sites {
         let site = &mut grid.sites[site];
         // A drain strikes all services of a host, and the cone of an idle workload has no user.
         let is_local = site.occasion != Occasion::Idle && site.fault != DRAIN;
         let Some(name) = site.service.as_ref().filter(|_| is_local) else { continue };
 
-        let size = sizes.entry(name.clone()).or_insert_with(|| {
+        let cone = *cones.entry(name.clone()).or_insert_with(|| {
             let changed = changed.first().filter(|_| !changed.contains(name)).unwrap_or(name);
-            let root = |name| Cone::root(&scenario, position(name), &can_amplify);
+            let root = |name| Services::root(&scenario, position(name), &can_amplify);
             let fault = root(name)?;
             let changed = root(changed)?;
-            let is_small = Cone::new(&scenario, [fault, changed]).share() <= CONE_SHARE_MAX;
-            is_small.then_some(Size::Cone { divisor, fault: fault.0, changed: changed.0 })
+            let is_small = Services::cone(&scenario, [fault, changed]).share() <= CONE_SHARE_MAX;
+            is_small.then_some(Extent::Cone { fault: fault.0, changed: changed.0 })
         });
-        site.size = size.unwrap_or(site.size);
+
+        // While other replicas serve, few retries reach the services beside the fault.
+        let has_others = scenario.services[position(name).index()].replicas > 1;
+        let slice =
+            (is_large && has_others && spares_other_replicas(site.fault)).then_some(Extent::Slice);
+        if let Some(extent) = cone.or(slice) {
+            site.size = if is_large { Size::Thinned(extent) } else { Size::Real(extent) };
+            has_part = true;
+        }
     }
-    sizes.values().any(Option::is_some)
+    has_part
+}
+
+/// Whether a fault takes one replica at a time.
+fn spares_other_replicas(fault: Fault) -> bool {
+    let Fault::Episode(kind) = fault else { return false };
+    kind.part() == Some(Part::Replica) || kind == EpisodeKind::SlowStart
 }
 
 /// Whether the review of a change tries a kind of fault in a model with these episodes.

@@ -6,66 +6,105 @@ use hms_inputs::Inputs;
 use hms_inputs::cost::estimate;
 use hms_machine::ServiceId;
 use hms_trial::Trial;
-use hms_trial::cone::Cone;
-use hms_trial::scaled::{Scale, greatest_divisor};
+use hms_trial::part::{Part, Thinning};
 use serde::{Deserialize, Serialize};
 
-/// A system is large if a run has this many events, which take about a quarter of a second.
+use super::sample::SERVICES_SAMPLED;
+
+/// A system is large if a run has this many events, which take about a quarter of a second. Episodes
+/// differ much, so they need at least twice as many trials, and count double.
 const EVENTS_MIN: f64 = 5e5;
-/// Dividing the request rate by less saves too little time to be worth the distortion.
-const DIVISOR_MIN: u32 = 4;
 /// The longest time for which a trial is watched to learn its pace.
 const PILOT: Duration = Duration::from_millis(700);
 
-/// How much of a trial is simulated.
+/// How much of a trial is simulated. All but a whole one end their requests once the run has settled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Size {
     /// All of it.
     #[default]
     Whole,
-    /// One in so many requests, until the run has settled.
-    OneIn(u32),
-    /// The same with only the services that a fault can reach.
+    /// Some services at the real rate.
+    Real(Extent),
+    /// The same, but [thinned](Thinning) if they get too many requests.
+    Thinned(Extent),
+}
+
+/// The services that are at work in a trial.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Extent {
+    /// Every service.
+    All,
+    /// The [cone](Part::cone) of two services.
     Cone {
-        /// By how much the request rate is divided.
-        divisor: u32,
-        /// The position of the [root](Cone::root) for the service that has the fault.
+        /// The position of the [root](Part::root) for the service that has the fault.
         fault: u32,
         /// The same for a service whose settings differ.
         changed: u32,
     },
+    /// The [slice](Part::slice) for the faults of the case.
+    Slice,
 }
 
 impl Size {
-    /// The size at which the cases of a model are screened; whole unless it is large.
-    pub fn for_screening(inputs: &Inputs) -> Size {
-        let divisor = greatest_divisor(inputs.stated_scenario());
+    /// Whether a model takes so long that its cases are screened on parts of it.
+    pub fn is_large(inputs: &Inputs) -> bool {
+        let scenario = inputs.stated_scenario();
         // HMS's own stack infers health from many requests, and its heartbeats do not shrink.
         let stack = inputs.stack();
         let is_own_stack = stack.systems.is_empty() || stack.health.enabled;
-        if is_own_stack || divisor < DIVISOR_MIN || estimate(inputs).events < EVENTS_MIN {
-            Size::Whole
-        } else {
-            Size::OneIn(divisor)
-        }
+        let weight = if scenario.episodes.is_some() { 2.0 } else { 1.0 };
+        let can_shrink =
+            Thinning::of(scenario) > Thinning::NONE || scenario.services.len() > SERVICES_SAMPLED;
+
+        !is_own_stack
+            && Thinning::suits(scenario)
+            && can_shrink
+            && weight * estimate(inputs).events >= EVENTS_MIN
     }
 
-    /// By how much the request rate is divided.
-    pub fn divisor(self) -> u32 {
+    /// The services that are at work.
+    pub fn extent(self) -> Extent {
         match self {
-            Size::Whole => 1,
-            Size::OneIn(divisor) | Size::Cone { divisor, .. } => divisor,
+            Size::Whole => Extent::All,
+            Size::Real(extent) | Size::Thinned(extent) => extent,
         }
     }
 
-    /// What is run, and its scale.
-    pub(super) fn trial(self, inputs: &Inputs) -> (Trial, Scale) {
-        let scale = Scale::new(inputs.stated_scenario(), self.divisor());
-        let mut trial = scale.apply(inputs.trial());
-        if let Size::Cone { fault, changed, .. } = self {
-            trial = Cone::new(&trial.scenario, [fault, changed].map(ServiceId)).apply(trial);
+    /// The same services with all their requests.
+    #[must_use]
+    pub fn at_real_rate(self) -> Size {
+        if let Size::Thinned(extent) = self { Size::Real(extent) } else { self }
+    }
+
+    /// All services with all their requests.
+    #[must_use]
+    pub fn with_all_services(self) -> Size {
+        if self == Size::Whole { self } else { Size::Real(Extent::All) }
+    }
+
+    /// The name of the sizes whose trials take about as long as its own.
+    pub fn class(self) -> &'static str {
+        match (self, self.extent()) {
+            (Size::Thinned(_), _) => "thinned",
+            (_, Extent::All) => "all",
+            _ => "part",
         }
-        (Trial { ends_when_settled: self != Size::Whole, ..trial }, scale)
+    }
+
+    /// What is run, and by how much it is thinned.
+    pub(super) fn trial(self, inputs: &Inputs) -> (Trial, Thinning) {
+        let trial = Trial { ends_when_settled: self != Size::Whole, ..inputs.trial() };
+        let trial = match self.extent() {
+            Extent::All => trial,
+            Extent::Slice => Part::slice(&trial.scenario).apply(trial),
+            Extent::Cone { fault, changed } => {
+                Part::cone(&trial.scenario, [fault, changed].map(ServiceId)).apply(trial)
+            }
+        };
+
+        let is_thinned = matches!(self, Size::Thinned(_));
+        let thinning = if is_thinned { Thinning::of(&trial.scenario) } else { Thinning::NONE };
+        (thinning.apply(trial), thinning)
     }
 
     /// About how many seconds of this machine a run to its end takes, from its first moments.

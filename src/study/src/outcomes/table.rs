@@ -57,8 +57,8 @@ pub struct Table<'a> {
     unread: Mutex<BTreeSet<String>>,
     /// Ids of all trials that were read.
     read: Mutex<BTreeSet<String>>,
-    /// For each divisor, the wall-clock seconds of its batches and their new trials.
-    times: Mutex<BTreeMap<u32, (f64, u64)>>,
+    /// For each [class](Size::class) of sizes, the wall-clock seconds of its batches and their new trials.
+    times: Mutex<BTreeMap<&'static str, (f64, u64)>>,
     /// The CPU seconds of the trials that could run at the same time, batch by batch.
     batches: Mutex<Vec<(Size, Vec<f64>)>>,
 }
@@ -146,10 +146,10 @@ impl<'a> Table<'a> {
         }
     }
 
-    /// The wall-clock seconds by which a new trial with this divisor has delayed its batch so far,
+    /// The wall-clock seconds by which a new trial of about this size has delayed its batch so far,
     /// on average, and the number of those trials.
-    pub fn pace(&self, divisor: u32) -> Option<(f64, u64)> {
-        let (seconds, trials) = *lock(&self.times).get(&divisor)?;
+    pub fn pace(&self, size: Size) -> Option<(f64, u64)> {
+        let (seconds, trials) = *lock(&self.times).get(size.class())?;
         (trials > 0).then(|| (seconds / trials as f64, trials))
     }
 
@@ -202,7 +202,7 @@ impl<'a> Table<'a> {
         if let Some((_, size, _)) = runs.last() {
             let (computed, _) = self.cache.computed_and_known();
             let mut times = lock(&self.times);
-            let (total, trials) = times.entry(size.divisor()).or_default();
+            let (total, trials) = times.entry(size.class()).or_default();
             *total += began.elapsed().as_secs_f64();
             *trials += computed - computed_before;
             lock(&self.batches).push((*size, seconds));
@@ -354,9 +354,9 @@ impl<'a> Table<'a> {
 
     /// The CPU time of each trial that was read, with its batch, as CSV.
     pub fn times_as_csv(&self) -> String {
-        let mut text = "batch,divisor,cpu_seconds\n".to_owned();
+        let mut text = "batch,size,cpu_seconds\n".to_owned();
         for (batch, (size, times)) in lock(&self.batches).iter().enumerate() {
-            text.extend(times.iter().map(|time| format!("{batch},{},{time:.4}\n", size.divisor())));
+            text.extend(times.iter().map(|time| format!("{batch},{},{time:.4}\n", size.class())));
         }
         text
     }

@@ -8,6 +8,7 @@ use hms_settings::Setting;
 use hms_settings::parameters::number;
 use hms_stack::Value;
 
+use super::policies::Policy;
 use super::space::{Changes, Gene, Space};
 
 /// The most genes by which a setting is changed at once. A large system has genes for groups of
@@ -101,6 +102,16 @@ impl<'a> Dial<'a> {
     /// Gives the setting one value wherever it can have it.
     pub fn everywhere(&self, value: Value) -> Changes {
         self.cover(|gene| gene.position_of(value))
+    }
+
+    /// Gives the setting one value on those calls of a policy that genes of several services have.
+    pub fn under(&self, policy: &Policy, value: Value) -> Changes {
+        let is_of_policy = |gene: &Gene| {
+            !gene.calls.is_empty()
+                && gene.services.len() > 1
+                && gene.services.is_subset(&policy.callees)
+        };
+        self.cover(|gene| gene.position_of(value).filter(|_| is_of_policy(gene)))
     }
 
     /// A candidate with the setting so many values higher, or lower for a negative number. `None`

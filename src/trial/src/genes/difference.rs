@@ -6,7 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use crate::settings::{Override, Overrides, Scope, render_tables, with_setting};
+use crate::settings::{Override, Overrides, Scope, render_tables};
 use crate::{StackFiles, StackText, literal, render_stack};
 use hms_machine::sort::SharedSort;
 use hms_settings::parameters::with_values;
@@ -107,8 +107,10 @@ impl Difference {
             stack.overrides = tables.into();
         }
 
-        let settings = self.overrides.settings();
-        settings.fold(stack, |stack, (scope, name, value)| with_setting(&stack, scope, name, value))
+        if self.overrides.is_empty() {
+            return stack;
+        }
+        Configuration { overrides: stack.overrides.with_all(self.overrides.settings()), ..stack }
     }
 
     /// The text that follows `extends` in a stack file.

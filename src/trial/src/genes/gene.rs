@@ -29,6 +29,8 @@ pub struct Gene {
     pub weight: f64,
     /// The switches and choices that must change for it to act.
     pub needs: Vec<(&'static str, Value)>,
+    /// The [place](super::policies::Policy::place) of the policy whose calls it has, if any.
+    pub policy: Option<&'static str>,
     /// A further value that it brings along, whatever its own.
     pub(super) along: Option<(&'static str, Value)>,
     /// The scopes of its overrides: [`Gene::scope`], or the parts of it that the gene changes.

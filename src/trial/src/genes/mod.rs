@@ -8,6 +8,7 @@ pub mod difference;
 mod gene;
 mod groups;
 mod overlaps;
+pub mod policies;
 mod scopes;
 pub mod space;
 pub mod traced;
@@ -16,4 +17,4 @@ mod words;
 mod workloads;
 
 pub use words::scoped_text;
-pub use workloads::served;
+pub use workloads::{LONG_READINESS_DELAY, served};

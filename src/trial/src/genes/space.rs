@@ -17,6 +17,7 @@ use super::attempts::KnownAttempts;
 use super::dial::Dial;
 use super::difference::Difference;
 pub use super::gene::Gene;
+use super::policies::{self, Policy};
 use super::unseen_load::{UnseenLoad, is_raised};
 use super::workloads::Workload;
 use super::{attempts, groups, traced};
@@ -40,6 +41,8 @@ pub struct Space {
     pub scenario: Arc<Scenario>,
     /// The scenarios of a campaign, in all of which a candidate must be valid.
     pub others: Vec<Arc<Scenario>>,
+    /// The sets of services whose calls have genes together.
+    pub policies: Vec<Policy>,
     pub(super) baseline: Configuration,
     pub(super) calls: Vec<Call>,
     attempts: KnownAttempts,
@@ -70,6 +73,7 @@ impl Space {
         let mut space = Space {
             genes: Vec::new(),
             others: Vec::new(),
+            policies: policies::of(scenario),
             scenario: scenario.clone(),
             baseline: baseline.clone(),
             calls: calls.clone(),
@@ -118,6 +122,7 @@ impl Space {
             lowest_baseline: None,
             needs: Vec::new(),
             along: None,
+            policy: None,
             parts: Vec::new(),
             calls: BTreeSet::new(),
         }
@@ -151,6 +156,7 @@ impl Space {
                     lowest_baseline: None,
                     needs: Vec::new(),
                     along: None,
+                    policy: None,
                     parts: vec![scope.clone()],
                     scope: Some(scope),
                     setting,
@@ -164,8 +170,8 @@ impl Space {
         }
     }
 
-    /// Adds the genes of a setting of calls. A scope may get further genes for its reads, or for its
-    /// faster callees. They are ordered from the narrowest scope to the widest.
+    /// Adds the genes of a setting of calls. A scope may get further genes for its reads, its faster
+    /// callees or its policies. They are ordered from the narrowest scope to the widest.
     fn add_call_genes(&mut self, setting: &'static Setting, calls: &[Call]) {
         let present: Vec<Option<Value>> =
             calls.iter().map(|call| self.value_on(&self.baseline, call, setting)).collect();
@@ -221,6 +227,8 @@ impl Space {
             let has_writes = members.iter().any(|call| calls[*call].is_write);
             let of_reads = (has_writes && setting.decides_retries()).then(|| (&all & &reads, true));
             let mut groups: Vec<_> = [(members, false)].into_iter().chain(of_reads).collect();
+            let of_policies =
+                if scope == Scope::ALL_CALLS { self.by_policy(&groups) } else { Vec::new() };
             if scope == Scope::ALL_CALLS && setting.is(Key::Timeout) {
                 for (members, reads_only) in groups.clone() {
                     groups.extend(
@@ -228,6 +236,7 @@ impl Space {
                     );
                 }
             }
+            groups.extend(of_policies.iter().map(|(_, group)| group.clone()));
             if scope == Scope::ALL_CALLS && self.scenario.episodes.is_some() {
                 groups = self.split_unlike_callees(groups, &present);
             }
@@ -243,11 +252,13 @@ impl Space {
                     continue;
                 }
 
+                let policy = of_policies.iter().find(|(_, (calls, _))| *calls == members);
                 let mut gene = Gene {
                     weight: 1.0,
                     lowest_baseline: lowest.filter(|_| lowest != baseline),
                     needs: Vec::new(),
                     along: None,
+                    policy: policy.map(|(place, _)| *place),
                     parts: self.parts_of(&scope, &all, &members, reads_only),
                     scope: Some(scope.clone()),
                     setting,
@@ -276,6 +287,22 @@ impl Space {
                 }
             }
         }
+    }
+
+    /// Of each set of calls, those of each policy. Each set keeps its mark.
+    fn by_policy(
+        &self,
+        sets: &[(BTreeSet<usize>, bool)],
+    ) -> Vec<(&'static str, (BTreeSet<usize>, bool))> {
+        let mut found = Vec::new();
+        for Policy { place, callees } in &self.policies {
+            for (calls, mark) in sets {
+                let own =
+                    calls.iter().copied().filter(|call| callees.contains(&self.callee(*call)));
+                found.push((*place, (own.collect(), *mark)));
+            }
+        }
+        found
     }
 
     /// The users' patience as a queue timeout, if these calls have none. HAProxy would take its connect

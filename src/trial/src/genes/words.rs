@@ -10,10 +10,11 @@ impl Gene {
     /// Where the gene applies, such as `checkout → orders-db`.
     pub fn place(&self) -> String {
         let callees = self.only_callees();
-        let place = match callees.len() {
-            0 => self.place_of_scope(),
-            1..=CALLEES_NAMED => format!("calls to {}", Vec::from_iter(callees).join(", ")),
-            count => format!("calls to {count} services"),
+        let place = match (callees.len(), self.policy) {
+            (0, _) => self.place_of_scope(),
+            (1..=CALLEES_NAMED, _) => format!("calls to {}", Vec::from_iter(callees).join(", ")),
+            (_, Some(policy)) => policy.to_owned(),
+            (count, None) => format!("calls to {count} services"),
         };
         if self.reads_only { format!("{place} (reads only)") } else { place }
     }

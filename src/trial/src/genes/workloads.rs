@@ -15,6 +15,9 @@ use hms_stack::{Configuration, Value};
 
 /// Memory has no price in any objective, so a limit rises at most by this factor.
 const MEMORY_FACTOR_MAX: f64 = 4.0;
+/// A readiness delay of so many seconds is a weak point. A shorter one ends about when most pods have
+/// started.
+pub const LONG_READINESS_DELAY: u32 = 10;
 /// The default `failureThreshold` of Kubernetes.
 const FAILURE_THRESHOLD: f64 = 3.0;
 
@@ -118,6 +121,9 @@ impl<'a> Workload<'a> {
                 if self.scenario.is_family() && old > FAILURE_THRESHOLD && new < old =>
             {
                 false
+            }
+            Some(Key::ReadinessInitialDelay) => {
+                probes.readiness && new < old && old >= f64::from(LONG_READINESS_DELAY)
             }
             Some(Key::Readiness) => {
                 !probes.readiness && !probes.publish_not_ready && self.has_endpoint()

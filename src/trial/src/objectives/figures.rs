@@ -8,7 +8,7 @@ use hms_stack::Configuration;
 use hms_stack::script::{Decision, PREFIX};
 
 use super::reader::{latency, mean_latency};
-use super::{Definition, ObjectiveKind, Observable, Scaling, Unit};
+use super::{Definition, ObjectiveKind, Observable, Unit};
 use crate::Outcome;
 use crate::overdue::AllRequests;
 
@@ -98,10 +98,9 @@ impl Figure {
         self.kind.map_or(Observable::Number, |kind| kind.definition().observed)
     }
 
-    /// How its value on a scaled model is converted to full size.
-    pub fn scaling(&self) -> Scaling {
-        let kind = self.kind.or_else(|| Figure::objective_of_load(&self.name));
-        kind.map_or(Scaling::Unscaled, |kind| kind.definition().scaling)
+    /// Whether it is the goodput, of all users or of one load.
+    pub fn is_goodput(&self) -> bool {
+        self.kind.or_else(|| Figure::objective_of_load(&self.name)) == Some(ObjectiveKind::Goodput)
     }
 
     /// The function of a script whose calls it counts, if it does.

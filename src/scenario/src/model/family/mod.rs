@@ -18,7 +18,7 @@ use hms_machine::{Duration, Seed, ServiceId};
 
 pub use episodes::{Episode, Episodes};
 pub use kinds::EpisodeKind;
-pub use queue::Queue;
+pub use queue::{Queue, mean_queueing};
 pub use routes::Route;
 
 use super::{Abandoned, Scenario, Service};

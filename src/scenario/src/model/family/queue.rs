@@ -119,6 +119,13 @@ pub(super) fn least([mut low, mut high]: [u32; 2], is_enough: impl Fn(u32) -> bo
     low
 }
 
+/// The mean time in the queue as a share of the service time, if `busy` of the workers are busy on
+/// average, and arrivals and service times are exponential. It is infinite under overload.
+pub fn mean_queueing(workers: u32, busy: f64) -> f64 {
+    let spare = f64::from(workers) - busy;
+    if spare > 0.0 { erlang_c(workers, busy) / spare } else { f64::INFINITY }
+}
+
 /// The chance that all workers are busy, of which `offered` are on average.
 fn erlang_c(workers: u32, offered: f64) -> f64 {
     // The inverse of Erlang B, summed from the top so that many workers need few terms.

@@ -19,7 +19,8 @@ use std::path::Path;
 use std::{fs, io};
 
 use hms_results::ResultsError;
-use serde::Deserialize;
+use hms_study::outcomes::{Extent, Size};
+use serde::{Deserialize, Deserializer};
 use toml::Spanned;
 
 pub(super) use self::campaign_charts::{charts, front};
@@ -54,6 +55,16 @@ const ALGORITHMS: [(&str, &str); 5] = [
 pub fn has_ended(folder: &Path) -> bool {
     // The first campaigns wrote no answer, and their front last.
     folder.join(RESULT_FILE).is_file() || (folder.join(FRONT).is_file() && !is_in(folder))
+}
+
+/// Reads the size of a verdict. Releases up to 0.7 wrote `OneIn(1)` for runs that end once they have
+/// settled.
+pub(super) fn size<'de, D: Deserializer<'de>>(stored: D) -> Result<Size, D::Error> {
+    let value = serde_json::Value::deserialize(stored)?;
+    if value.get("OneIn").is_some() {
+        return Ok(Size::Real(Extent::All));
+    }
+    serde_json::from_value(value).map_err(serde::de::Error::custom)
 }
 
 /// Completes and corrects a stored result.

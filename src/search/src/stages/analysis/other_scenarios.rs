@@ -94,7 +94,7 @@ impl Analyst<'_> {
                 let cases = Cases {
                     baseline: scenario.inputs,
                     seeds: self.first_seeds(SEEDS).to_vec(),
-                    size: plan.sizes.survivors,
+                    size: plan.size.at_real_rate(),
                     occasion: if *way == Alteration::Calm {
                         Occasion::Calm
                     } else {

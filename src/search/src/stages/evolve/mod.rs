@@ -43,6 +43,7 @@ use self::blame::Blame;
 use self::remedies::SystemRemedies;
 use self::repair::{Hurdle, Mending};
 use crate::campaign::operators::{Crossover, Selection};
+use crate::genes::policies;
 use crate::genes::rules::Rule;
 use crate::genes::space::{Changes, Space};
 use crate::plan::SearchPlan;
@@ -211,8 +212,8 @@ impl<'a> Search<'a> {
         Ok(search)
     }
 
-    /// The rules by hand, which race as a small generation of their own, so that the best of them
-    /// leads early. A warm start has none, since it has beaten them already.
+    /// The rules by hand and the uniform policies. They race as a small generation of their own, so
+    /// that the best of them leads early. A warm start has none, since it has beaten them already.
     pub(crate) fn rules(&mut self, trials: &Trials<'_>) -> Vec<Changes> {
         let is_genetic = self.strategy.genetic().is_some();
         if !is_genetic || !self.plan.method.has(Part::Starts) || !self.plan.start.is_empty() {
@@ -221,6 +222,7 @@ impl<'a> Search<'a> {
 
         let calm = trials.readings(BASELINE, Condition::NoFaults).pop();
         let mut rules = BTreeSet::from(Rule::ALL.map(|rule| rule.changes(self.space, calm)));
+        rules.extend(policies::uniform(self.space));
         rules.remove(BASELINE);
         rules.into_iter().collect()
     }

@@ -256,17 +256,22 @@ impl<'a> SystemRemedies<'a> {
         interleaved(vec![coarse_to_fine(&below), coarse_to_fine(above)])
     }
 
-    /// The ways to change a setting that the parent leaves alone: everywhere, or at one service.
+    /// The ways to change a setting that the parent leaves alone: as a policy, everywhere, or at one
+    /// service.
     pub(super) fn additions(&self, dial: &Dial<'_>, parent: &Changes) -> Vec<Changes> {
-        let everywhere =
-            self.doses(dial.widest_position()).into_iter().map(|value| dial.everywhere(value));
-        let mut lists = vec![everywhere.collect::<Vec<_>>()];
+        let doses = self.doses(dial.widest_position());
+        let under = |policy| doses.iter().map(|value| dial.under(policy, *value)).collect();
+        let mut lists: Vec<Vec<Changes>> = self.space.policies.iter().map(under).collect();
+        lists.insert(
+            lists.len().min(1),
+            doses.iter().map(|value| dial.everywhere(*value)).collect(),
+        );
 
         // The services that this gene leaves out would not work with a second replica.
         if dial.widest().adds_second_replicas() {
             lists = vec![vec![Changes::from([(dial.widest_position(), 0)])]];
         }
-        if dial.setting().is(Key::Timeout) {
+        if dial.setting().is(Key::Timeout) && self.space.policies.is_empty() {
             lists.push(TIMES_P99.map(|times| self.timeouts_by_callee(dial, times)).to_vec());
         }
 
@@ -318,8 +323,10 @@ impl<'a> SystemRemedies<'a> {
         // Besides its value, the places in which the setting is changed can vary.
         let mut places = Vec::new();
         for (&gene, &value) in &present {
-            let wider = dial.everywhere(self.space.genes[gene].values[value]);
-            places.push(dial.replaced(parent, wider));
+            let value = self.space.genes[gene].values[value];
+            let policies = self.space.policies.iter().map(|policy| dial.under(policy, value));
+            let parts = policies.filter(|part| !part.is_empty()).chain([dial.everywhere(value)]);
+            places.extend(parts.map(|part| dial.replaced(parent, part)));
         }
         for (&gene, &value) in present.iter().filter(|_| present.len() > 1) {
             // The other places may hold this one back, as a caller's timeout does its callee's.

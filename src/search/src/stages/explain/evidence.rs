@@ -28,7 +28,7 @@ pub(crate) fn of_change(
     let services = Vec::from_iter(gene.only_callees().into_iter().chain(gene.group()));
     let names_scope = trials.plan.method.names_scope;
     let sentences = [
-        (names_scope && services.len() > CALLEES_NAMED)
+        (names_scope && gene.policy.is_none() && services.len() > CALLEES_NAMED)
             .then(|| format!("For {}.", services.join(", "))),
         benefit(trials, space, (winner, at), seeds)?,
         cut_calls(space, gene, value),
@@ -51,7 +51,7 @@ fn benefit(
     let rest = space.without(winner, at);
     for kind in helped(trials, [&rest, winner], validation)? {
         let seeds = seeds_of(space, &kind, held_out);
-        let size = trials.plan.sizes.verdict;
+        let size = trials.plan.size.with_all_services();
         if let Some(measured) =
             trials.at(size, |trials| helped(trials, [&rest, winner], &seeds))?.pop()
         {

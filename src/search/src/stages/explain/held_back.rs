@@ -55,19 +55,16 @@ impl Run<'_> {
     }
 
     /// `None` if no candidate has failed.
-    pub(in crate::stages) fn failures(&mut self) -> Option<Failures> {
-        let size = self.trials.resize(self.plan.sizes.search);
+    pub(in crate::stages) fn failures(&self) -> Option<Failures> {
         let errors: Vec<&str> =
             self.candidates().filter_map(|changes| self.trials.error_of(changes)).collect();
-        let failures = errors
+        errors
             .first()
-            .map(|first| Failures { candidates: errors.len(), first_error: (*first).to_owned() });
-        self.trials.resize(size);
-        failures
+            .map(|first| Failures { candidates: errors.len(), first_error: (*first).to_owned() })
     }
 
     /// Ends a search that has learned nothing, since a trial of each of its candidates has failed.
-    pub(in crate::stages) fn refuse_if_all_have_failed(&mut self) -> Result<(), SearchError> {
+    pub(in crate::stages) fn refuse_if_all_have_failed(&self) -> Result<(), SearchError> {
         match self.failures().filter(|failed| failed.candidates == self.candidates().count()) {
             Some(Failures { candidates, first_error }) => {
                 Err(SearchError::CandidatesFailed { candidates, first_error })
@@ -82,12 +79,9 @@ impl Run<'_> {
         &mut self,
         recommended: &Changes,
     ) -> Result<Option<HeldBack>, SearchError> {
-        let size = self.trials.resize(self.plan.sizes.search);
         let batch = (Condition::Scenario, self.search.member_seeds());
-        let has_run = self.trials.run(std::slice::from_ref(recommended), &[batch]);
-        let found = has_run.map(|()| self.best_beyond_limits(recommended));
-        self.trials.resize(size);
-        Ok(found?)
+        self.trials.run(std::slice::from_ref(recommended), &[batch])?;
+        Ok(self.best_beyond_limits(recommended))
     }
 
     fn best_beyond_limits(&self, recommended: &Changes) -> Option<HeldBack> {

@@ -51,9 +51,7 @@ impl Run<'_> {
         let recommended = if is_confirmed { &changes[..] } else { &[] };
         let on_search_seeds = self.optionally("the curves of the changes", |run| {
             let winner = &run.finalists[0].changes;
-            run.trials.at(plan.sizes.search, |trials| {
-                curves::measure(trials, &run.search.scoring, winner, recommended)
-            })
+            curves::measure(&mut run.trials, &run.search.scoring, winner, recommended)
         })?;
         self.optionally("the weak points and the assumed values that matter most", |run| {
             run.explain_family(&mut confirmation)
@@ -75,10 +73,8 @@ impl Run<'_> {
         let folder = self.surroundings.folder;
         let scenario = plan.inputs().scenario();
         let is_automatic = plan.objectives().is_empty() && !scenario.slos.is_empty();
-        let meets_slos = self.trials.at(plan.sizes.search, |trials| {
-            let first = trials.mean(BASELINE, (Condition::Scenario, plan.seeds.of_members()));
-            first.is_ok_and(|figures| figures.slo_excess == 0.0)
-        });
+        let first = self.trials.mean(BASELINE, (Condition::Scenario, plan.seeds.of_members()));
+        let meets_slos = first.is_ok_and(|figures| figures.slo_excess == 0.0);
         let is_clean_without_faults = confirmation.comparisons.iter().any(|comparison| {
             comparison.condition == Condition::NoFaults && comparison.baseline.error_rate == 0.0
         });
@@ -114,7 +110,7 @@ impl Run<'_> {
             front,
             front_baseline: self.values(BASELINE).unwrap_or_default().0,
             front_baseline_bounds: self.values(BASELINE).unwrap_or_default().1,
-            recovery: self.trials.at(plan.sizes.verdict, |trials| Recovery {
+            recovery: self.trials.at(plan.size.with_all_services(), |trials| Recovery {
                 baseline: trials.faults(BASELINE, &held_out),
                 optimized: trials.faults(winner, &held_out),
             }),
@@ -198,9 +194,7 @@ impl Run<'_> {
                 });
             }
             let seeds = [&plan.seeds.validation[..], &confirmation.seeds];
-            family.to_measure = self.trials.at(plan.sizes.search, |trials| {
-                sensitivity::to_measure(trials, plan, winner, seeds)
-            })?;
+            family.to_measure = sensitivity::to_measure(&mut self.trials, plan, winner, seeds)?;
         }
         Ok(())
     }

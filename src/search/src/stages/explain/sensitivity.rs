@@ -29,9 +29,9 @@ pub(crate) fn to_measure(
     [validation, held_out]: [&[Seed]; 2],
 ) -> Result<Vec<Sensitivity>, Stopped> {
     let seeds = [held_out, validation].concat();
-    let of_verdict = trials.at(plan.sizes.verdict, |trials| run_pairs(trials, winner, held_out))?;
-    let of_choice =
-        trials.at(plan.sizes.survivors, |trials| run_pairs(trials, winner, validation))?;
+    let of_verdict =
+        trials.at(plan.size.with_all_services(), |trials| run_pairs(trials, winner, held_out))?;
+    let of_choice = run_pairs(trials, winner, validation)?;
     let pairs = [&of_verdict[..], &of_choice].concat();
     if pairs.len() < seeds.len() {
         return Ok(Vec::new());

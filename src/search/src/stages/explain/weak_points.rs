@@ -1,7 +1,6 @@
 //! Single replicas and long readiness delays, with what they cost when a replica crashes.
 //!
-//! Anyone can see their cure, and its gain depends only on how often a replica is assumed to fail.
-//! So they are listed apart, and are no part of the gain of the settings.
+//! A search has a gene for each cure. The result lists those that its recommendation lacks.
 
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
@@ -9,6 +8,7 @@ use hms_scenario::model::{EpisodeKind, Fixed};
 use hms_settings::Key;
 use hms_stack::Value;
 use hms_study::outcomes::Stopped;
+use hms_trial::genes::LONG_READINESS_DELAY;
 use hms_trial::settings::{self, Scope};
 
 use crate::plan::SearchPlan;
@@ -17,8 +17,6 @@ use crate::stages::answer::family::WeakPoint;
 use crate::stress::faults::{Fault, Site};
 
 const DELAY: &str = Key::ReadinessInitialDelay.name();
-/// The shortest delay that is examined, in seconds.
-const LONG_DELAY: u32 = 10;
 
 /// The weak points of the baseline, the most costly first.
 pub(crate) fn find(
@@ -37,7 +35,7 @@ pub(crate) fn find(
         if service.replicas == 1 && !service.fixed.contains(&Fixed::Replicas) {
             cures.push((Key::Replicas.name(), 2, "one replica".to_owned(), "with two"));
         }
-        if let Some(Value::Integer(delay @ LONG_DELAY..)) =
+        if let Some(Value::Integer(delay @ LONG_READINESS_DELAY..)) =
             settings::effective(scenario, stack, &scope, DELAY)
         {
             cures.push((DELAY, 0, format!("a readiness delay of {delay} s"), "without it"));
@@ -47,16 +45,13 @@ pub(crate) fn find(
             let Ok(inputs) = plan.faults.inputs(&[crash], 1.0) else { continue };
             let changed = settings::with_setting(stack, &scope, setting, Value::Integer(value));
             let sides = [inputs.clone(), inputs.with_stack(changed)];
-            let size = plan.sizes.search;
-            let means = trials.at(size, |trials| {
-                trials.compare_others(&sides, seeds, |reading| {
-                    reading.requests() * reading.error_rate()
-                })
+            let means = trials.compare_others(&sides, seeds, |reading| {
+                reading.divisor * reading.requests() * reading.error_rate()
             })?;
-            let Some(means) = means.filter(|[before, after]| before - after >= 1.0) else {
+            let Some([before, after]) = means.filter(|[before, after]| before - after >= 1.0)
+            else {
                 continue;
             };
-            let [before, after] = means.map(|count| count * f64::from(size.divisor()));
             let service = service.name.clone();
             let text = format!(
                 "{service} has {weakness}: a crash fails {before:.0} requests, and {after:.0} {cured}."

@@ -4,8 +4,8 @@ use hms_inputs::Inputs;
 use hms_machine::sort::SharedSort;
 use hms_stack::Configuration;
 use hms_study::outcomes::{
-    Cases, Examination, Fault, Figure, Grid, GridError, Judged, Reach, Setback, Severity, Size,
-    Stopped, Table, Touch, seeds,
+    Cases, Examination, Fault, Figure, Grid, GridError, Judged, Reach, Setback, Severity, Stopped,
+    Table, Touch, seeds,
 };
 
 use crate::plan::SearchError;
@@ -32,20 +32,22 @@ pub(crate) struct Reviewed {
     note_on_sample: Option<String>,
 }
 
-/// What `hms review` finds if a model gets this stack. Suspicions are tested at this `size`.
+/// What `hms review` finds if a model gets this stack. Unless it `tests_whole`, the suspicions in a
+/// large model are tested on the services with which they were screened.
 pub(crate) fn review(
     table: &Table<'_>,
     model: &Inputs,
     stack: &Configuration,
     criteria: &Criteria,
-    size: Size,
+    tests_whole: bool,
 ) -> Result<Reviewed, GridError> {
     let touches = Touch::between(model.stack(), stack);
     let reach = Reach::of(model, &touches);
     if !reach.has_users(model.scenario()) {
         return Ok(Reviewed::default());
     }
-    let mut grid = Grid::new(table, model, reach)?.judged_at(size);
+    let grid = Grid::new(table, model, reach)?;
+    let mut grid = if tests_whole { grid } else { grid.judged_on_parts() };
     let sides = [grid.side(model)?, grid.side(&model.with_stack(stack.clone()))?];
     let mut examination = Examination::new(&mut grid, sides, &touches);
     examination.accepted = Figure::ALL.into_iter().find(|figure| criteria.accepts(*figure, None));
@@ -87,7 +89,7 @@ impl Run<'_> {
             &model,
             &stack,
             self.trials.criteria(),
-            self.plan.sizes.survivors,
+            !self.plan.is_sliced(),
         )?;
 
         self.guard.note_on_sample = note_on_sample;
@@ -99,10 +101,11 @@ impl Run<'_> {
     /// Each case is another system, and may be the user's. So one collapse is enough, and one case
     /// with many more errors has its site examined.
     pub(super) fn check_single_cases(&mut self) -> Result<(), Stopped> {
-        let sizes = self.plan.sizes;
+        let size = self.plan.size;
         let collapses = self.trials.harmed(&self.guard.checked, Figure::Collapse);
         for HarmedTrial { variant, seed, .. } in collapses.into_iter().take(REPLAYS_MAX) {
-            let Some(cases) = self.trials.cases(&variant, vec![seed], sizes.verdict) else {
+            let Some(cases) = self.trials.cases(&variant, vec![seed], size.with_all_services())
+            else {
                 continue;
             };
             let mut judged = self.judge(&cases, 1)?;
@@ -128,7 +131,7 @@ impl Run<'_> {
             let cases = Cases {
                 baseline: self.plan.inputs().clone(),
                 seeds: [vec![seed], seeds::like(scenario, seed, SITE_CASES_MAX - 1)].concat(),
-                size: sizes.survivors,
+                size: size.at_real_rate(),
                 occasion: fault.occasion(),
                 condition,
             };
@@ -136,6 +139,11 @@ impl Run<'_> {
             self.note(&judged);
         }
         Ok(())
+    }
+
+    /// The first part of the stress test.
+    pub(super) fn check_counter_cases(&mut self) -> Result<(), Stopped> {
+        self.attack(Breadth::CounterCases, &[]).map(drop)
     }
 
     /// The stress test. A candidate that fails in its own counter-cases meets no other faults,
@@ -162,9 +170,7 @@ impl Run<'_> {
     fn attack(&mut self, breadth: Breadth, known: &[StressFinding]) -> Result<StressTest, Stopped> {
         let plan = self.plan;
         let candidate = &self.guard.checked;
-        let (mut suspects, tried) = self
-            .trials
-            .at(plan.sizes.search, |trials| find_weaknesses(trials, candidate, breadth))?;
+        let (mut suspects, tried) = find_weaknesses(&mut self.trials, candidate, breadth)?;
 
         for finding in known.iter().filter(|finding| finding.setback.is_some()) {
             if !suspects.contains(&finding.injected) {
@@ -186,7 +192,7 @@ impl Run<'_> {
             }
 
             let Some(cases) =
-                self.trials.cases(&faults.into(), seeds.clone(), plan.sizes.survivors)
+                self.trials.cases(&faults.into(), seeds.clone(), plan.size.at_real_rate())
             else {
                 continue;
             };

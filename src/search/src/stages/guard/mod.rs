@@ -31,6 +31,8 @@ const BOLDER_GAIN_MIN: f64 = 0.1;
 /// After this many rejections, remedies are only dropped. So the gate ends, at worst with the
 /// baseline.
 const REPAIRS_MAX: usize = 8;
+/// The leaders of the generations may use so many of them.
+const EARLY_REPAIRS_MAX: usize = REPAIRS_MAX / 2;
 /// The repairs of a polished winner may add remedies while there is room for so many more candidates
 /// at the gate.
 const ROUNDS_AFTER_ANY_STEP: u32 = 4;
@@ -229,6 +231,25 @@ impl Run<'_> {
         Ok(is_rejected)
     }
 
+    /// Tries a new leader under the counter-cases of its changes, and has it repaired while it fails.
+    /// So the generations do not refine a hasty timeout that the gate would reject in the end.
+    pub(super) fn screen_leader(&mut self) -> Result<(), SearchError> {
+        while self.plan.method.screens_leaders && self.guard.rejected.len() < EARLY_REPAIRS_MAX {
+            let leader = self.search.leader().clone();
+            if leader.is_empty() || leader == self.guard.checked {
+                break;
+            }
+
+            self.guard.turn_to(&leader);
+            self.check_counter_cases()?;
+            if self.guard.wants_another() {
+                self.reject()?;
+            }
+            self.search.resume(&self.trials);
+        }
+        Ok(())
+    }
+
     /// Runs the checks that are due for a candidate, and returns whether it may stay. The baseline
     /// passes unchecked.
     fn passes_gate(&mut self, candidate: &Changes, until: Until) -> Result<bool, SearchError> {
@@ -330,12 +351,9 @@ impl Run<'_> {
             Mending::SoftenOrDrop
         };
 
-        // Repairs race against the population, so they run at the size of the generations.
-        let size = self.trials.resize(self.plan.sizes.search);
         let passed = self.guard.passed.as_ref().map(|passed| &passed.changes);
         let guilty = self.search.replace(&mut self.trials, &changes, mending, passed);
         let recorded = self.record();
-        self.trials.resize(size);
 
         // It stays rejected if the repairs were stopped, and all its changes count as guilty then.
         let blamed = guilty.clone().unwrap_or_else(|_| changes.clone());
@@ -382,8 +400,7 @@ impl Run<'_> {
         };
 
         // Both have run the search seeds, so these rule most candidates out for free.
-        let on_search_seeds: Vec<f64> =
-            self.trials.at(self.plan.sizes.search, |trials| gains(trials, seeds.of_members()))?;
+        let on_search_seeds: Vec<f64> = gains(&mut self.trials, seeds.of_members())?;
         if !reaches(&on_search_seeds, BOLDER_GAIN_MIN / 2.0) {
             return Ok(false);
         }

@@ -7,6 +7,7 @@ use hms_machine::{AgentId, Cause, Duration, Instant, Record};
 use hms_scenario::model::{Abandoned, FaultKind};
 use hms_sim::services::placement::Placement;
 use hms_sim::world::{AttemptFailure, CallFootprint, NoticeRow, load_begins};
+use hms_trial::part::Thinning;
 use hms_trial::{Outcome, TraceKind, TraceRow, Trial};
 use serde::{Deserialize, Serialize};
 
@@ -16,6 +17,8 @@ const QUICK_START: Duration = Duration::from_secs(30);
 /// The footprint of a trial.
 #[derive(Debug, Serialize, Deserialize)]
 pub(in crate::outcomes) struct Footprint {
+    /// By how much the case was thinned. Its counts hold only against limits thinned as much.
+    pub(super) divisor: u32,
     pub(super) services: Vec<Service>,
     /// Whether only callers read deadlines, and all clocks keep time.
     pub(super) has_plain_servers: bool,
@@ -66,7 +69,11 @@ pub(super) struct Calls {
 impl Footprint {
     /// `None` if the stack has changed or planned during the run, or a script decides: each of
     /// these may read anything.
-    pub(in crate::outcomes) fn of(trial: &Trial, outcome: &Outcome) -> Option<Footprint> {
+    pub(in crate::outcomes) fn of(
+        trial: &Trial,
+        thinning: Thinning,
+        outcome: &Outcome,
+    ) -> Option<Footprint> {
         let Trial { scenario, stack, .. } = trial;
         let faults = || outcome.schedule.faults.iter().map(|fault| &fault.kind);
         let is_change = |row: &NoticeRow| matches!(row.notice, Notice::Plan(_) | Notice::Step(..));
@@ -95,6 +102,7 @@ impl Footprint {
 
         let has_incident = has_incident(trial, outcome);
         let mut footprint = Footprint {
+            divisor: thinning.0,
             services: services.collect(),
             has_plain_servers: !servers_read_deadlines(trial) && !faults().any(moves_clocks),
             has_shared_proxy: scenario.services.iter().all(shares_proxy),

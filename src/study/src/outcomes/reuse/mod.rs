@@ -19,6 +19,7 @@ use std::sync::{Arc, Mutex};
 
 use hms_inputs::Inputs;
 use hms_machine::Seed;
+use hms_trial::part::Thinning;
 
 pub(super) use self::footprint::Footprint;
 use self::profile::Profile;
@@ -40,8 +41,8 @@ struct Source {
 /// The simulated trials of a table.
 #[derive(Default)]
 pub(super) struct Sources {
-    /// By the digest of scenario and stack, and by the divisor of the size.
-    profiles: Mutex<BTreeMap<(Digest, u32), Arc<Profile>>>,
+    /// By the digest of scenario and stack, and by the thinning of the case.
+    profiles: Mutex<BTreeMap<(Digest, Thinning), Arc<Profile>>>,
     by_case: Mutex<BTreeMap<Case, Vec<Arc<Source>>>>,
 }
 
@@ -49,7 +50,8 @@ impl Sources {
     /// The key of the reading of a trial that this one would repeat.
     pub(super) fn find(&self, inputs: &Inputs, size: Size) -> Option<String> {
         let sources = lock(&self.by_case).get(&case_of(inputs, size))?.clone();
-        let profile = self.profile(inputs, size);
+        // A case is thinned alike under all stacks.
+        let profile = self.profile(inputs, &sources[0].footprint);
 
         // A candidate is most like those that came just before it.
         let mut latest_first = sources.iter().rev();
@@ -60,17 +62,18 @@ impl Sources {
 
     /// Adds a trial that was simulated.
     pub(super) fn add(&self, inputs: &Inputs, size: Size, id: String, footprint: Footprint) {
-        let source = Source { id, profile: self.profile(inputs, size), footprint };
+        let source = Source { id, profile: self.profile(inputs, &footprint), footprint };
         lock(&self.by_case).entry(case_of(inputs, size)).or_default().push(Arc::new(source));
     }
 
-    fn profile(&self, inputs: &Inputs, size: Size) -> Arc<Profile> {
-        let key = (inputs.digest(), size.divisor());
+    fn profile(&self, inputs: &Inputs, footprint: &Footprint) -> Arc<Profile> {
+        let thinning = Thinning(footprint.divisor);
+        let key = (inputs.digest(), thinning);
         if let Some(known) = lock(&self.profiles).get(&key) {
             return Arc::clone(known);
         }
 
-        let (trial, _) = Size::OneIn(size.divisor()).trial(inputs);
+        let trial = thinning.apply(inputs.trial());
         let profile = Arc::new(Profile::of(inputs.stack(), &trial));
         Arc::clone(lock(&self.profiles).entry(key).or_insert(profile))
     }

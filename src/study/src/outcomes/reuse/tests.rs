@@ -89,8 +89,8 @@ const SIZES: [Size; 5] = [
     Size::Whole,
     Size::Whole,
     Size::Whole,
-    Size::OneIn(2),
-    Size::Cone { divisor: 1, fault: 3, changed: 3 },
+    Size::Thinned(Extent::Slice),
+    Size::Real(Extent::Cone { fault: 3, changed: 3 }),
 ];
 /// The stacks from which parents are drawn. The last two are HMS's own.
 const STACKS: [&str; 7] = [
