@@ -14,7 +14,7 @@ use crate::compare::references;
 use crate::plan::seeds::Sample;
 use crate::plan::tolerance::Tolerance;
 use crate::plan::{SearchError, SearchPlan};
-use crate::rating::trials::{BASELINE, Trials};
+use crate::rating::trials::Trials;
 use crate::result::{files, tables};
 use crate::stages::answer::SearchResult;
 use crate::stages::{Run, SearchProgress, Surroundings};
@@ -178,17 +178,16 @@ pub(crate) fn check_workers(table: &Table<'_>) -> Result<(), SearchError> {
 
 /// The baseline's trials on the validation and held-out seeds, which every search ends with.
 fn last_runs_of_baseline(plan: &SearchPlan) -> Vec<(Inputs, Size)> {
-    // The baseline is fixed from the start, and only the verdict reads these trials.
-    let held_out = plan.seeds.held_out(BASELINE, 0, plan.seeds.held_out_min);
+    // The baseline is fixed from the start, and only the verdict reads its held-out trials.
+    let held_out = plan.seeds.foreseen_held_out();
+    let of_verdict = held_out.as_ref().map(|seeds| {
+        (Sample::new(seeds, &seeds[..plan.seeds.held_out_others]), plan.size.with_all_services())
+    });
 
     let mut runs = Vec::new();
-    for (sample, size) in [
-        (plan.seeds.validation_sample(), plan.size),
-        (
-            Sample::new(&held_out, &held_out[..plan.seeds.held_out_others]),
-            plan.size.with_all_services(),
-        ),
-    ] {
+    for (sample, size) in
+        [(plan.seeds.validation_sample(), plan.size)].into_iter().chain(of_verdict)
+    {
         let mut batches = sample.batches();
         batches.retain(|(condition, _)| plan.method.ranked_in.contains(condition));
         for (condition, seeds) in batches {

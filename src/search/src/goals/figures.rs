@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use hms_machine::statistics::average;
-use hms_machine::statistics::mean;
 use hms_study::outcomes::Impact;
 use hms_study::pooling::Observation;
 use hms_study::trials::Measured;
@@ -56,6 +54,9 @@ pub struct Figures {
     /// and tables count all faults.
     #[serde(skip)]
     pub(crate) noticed: Vec<bool>,
+    /// How much a single trial counts in a mean, if not like any other.
+    #[serde(skip)]
+    pub(crate) weight: Option<f64>,
 }
 
 /// How fast a stack heals, and what that costs.
@@ -133,12 +134,15 @@ impl Figures {
             measurements: Vec::new(),
             cases: Vec::new(),
             noticed: Vec::new(),
+            weight: None,
         }
     }
 
     /// The mean of each figure over one or more trials, without any losses.
     pub(crate) fn mean(trials: &[Figures]) -> Figures {
-        let mean = |figure: fn(&Figures) -> f64| average(trials.iter().map(figure));
+        let mean = |figure: fn(&Figures) -> f64| {
+            weighted_mean(trials, |trial| Some(figure(trial))).unwrap_or(0.0)
+        };
         Figures {
             error_rate: mean(|trial| trial.error_rate),
             fallback_rate: mean(|trial| trial.fallback_rate),
@@ -159,8 +163,14 @@ impl Figures {
             measurements: trials.iter().flat_map(|trial| trial.measurements.clone()).collect(),
             cases: trials.iter().flat_map(|trial| trial.cases.clone()).collect(),
             noticed: Vec::new(),
+            weight: None,
             losses: Vec::new(),
         }
+    }
+
+    /// How much a single trial counts in a mean.
+    pub(crate) fn weight(&self) -> f64 {
+        self.weight.unwrap_or(1.0)
     }
 
     /// Its measurements, each followed by the baseline's on the same seed.
@@ -197,7 +207,7 @@ impl Figures {
 impl Healing {
     fn mean(trials: &[Figures]) -> Option<Healing> {
         let mean = |figure: fn(Healing) -> Option<f64>| {
-            mean(trials.iter().map(|trial| trial.healing.and_then(figure)))
+            weighted_mean(trials, |trial| trial.healing.and_then(figure))
         };
         Some(Healing {
             time_to_restore: mean(|healing| healing.time_to_restore),
@@ -211,6 +221,17 @@ impl Healing {
             started_twice: mean(|healing| Some(healing.started_twice))?,
         })
     }
+}
+
+/// The mean of a figure over the trials that have it; `None` if none has.
+pub(crate) fn weighted_mean<'a>(
+    trials: impl IntoIterator<Item = &'a Figures>,
+    figure: impl Fn(&Figures) -> Option<f64>,
+) -> Option<f64> {
+    let terms = trials.into_iter().filter_map(|trial| Some((trial.weight(), figure(trial)?)));
+    let sums = terms.map(|(weight, value)| (weight, weight * value));
+    let (weight, sum) = sums.reduce(|sums, next| (sums.0 + next.0, sums.1 + next.1))?;
+    Some(sum / weight)
 }
 
 /// The standard error of the mean of some values; 0 for a single one.

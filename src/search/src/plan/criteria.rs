@@ -124,7 +124,10 @@ impl Criteria {
     /// The figures over several seeds. They are means, except for objectives that ask for a tail.
     pub(crate) fn over(&self, seeds: &[Figures]) -> Figures {
         let pooled = |(at, objective): (usize, &Objective)| {
-            let losses = seeds.iter().filter_map(|seed| seed.losses.get(at).copied().flatten());
+            let losses = seeds.iter().filter_map(|seed| {
+                let loss = seed.losses.get(at).copied().flatten()?;
+                Some(Observation { weight: seed.weight() * loss.weight, ..loss })
+            });
             Some(Observation {
                 value: objective.0.over(losses.clone())?,
                 weight: losses.clone().map(|loss| loss.weight).sum(),
@@ -142,7 +145,10 @@ impl Criteria {
         before: &[Figures],
         after: &[Figures],
     ) -> Vec<(f64, f64)> {
-        let seeds = before.iter().zip(after).map(|(old, new)| [old.losses[at], new.losses[at]]);
+        let weighted = |seed: &Figures| {
+            seed.losses[at].map(|loss| Observation { value: seed.weight() * loss.value, ..loss })
+        };
+        let seeds = before.iter().zip(after).map(|(old, new)| [old, new].map(weighted));
         self.objectives[at].0.pairs(&seeds.collect::<Vec<_>>())
     }
 

@@ -217,6 +217,8 @@ impl Request {
         });
         let left_out = all_components.difference(&components(&space)).copied().collect();
 
+        space.prefer_policies();
+
         // No candidate of the search gets this gene, but its second answer may.
         if let Some(mut offered) = second_replicas.filter(|_| space.second_replicas().is_none()) {
             offered.weight = 0.0;

@@ -7,13 +7,15 @@
 //! All candidates run the same seeds (common random numbers), so two of them are compared by their
 //! paired differences. The numbers of seeds are chosen by hand, unless a constant says otherwise.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use hms_evolve::noise::seeds::{self, Decision, Role, SeedPlan};
 use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_scenario::model::Scenario;
-use hms_study::outcomes::seeds::{first_seeds, stratified};
+use hms_study::outcomes::Importance;
+use hms_study::outcomes::seeds::{POOL, first_seeds, stratified};
 
 use super::conditions::Condition;
 use super::method::Shape;
@@ -52,6 +54,9 @@ const CASES_GROWTH_MAX: usize = 4;
 /// The held-out seeds of each other condition after a search on slices. Few are enough,
 /// since one run at full size has as many requests as many small ones.
 const SLICED_OTHERS: usize = 2;
+
+/// The weight of each seed that does not count like any other.
+pub(crate) type Weights = BTreeMap<Seed, f64>;
 
 /// The seeds on which candidates are compared.
 #[derive(Clone, Copy, Debug)]
@@ -229,13 +234,32 @@ impl Seeds {
         Sample::new(&self.validation, &self.validation[..self.validation_others])
     }
 
-    /// The first `count` held-out seeds of a verdict on a `winner`. Each round has new ones, since
-    /// a verdict that rejects a winner has let its seeds influence the choice of the next.
-    pub(crate) fn held_out<W>(&self, winner: W, round: usize, count: usize) -> Vec<Seed> {
+    /// All held-out seeds that a verdict on a `winner` may use, in their order. Each round has new
+    /// ones, since a verdict that rejects a winner has let its seeds influence the choice of the next.
+    ///
+    /// Episodes are [weighted](Importance) by the losses of the baseline and the winner in `earlier`
+    /// cases.
+    pub(crate) fn held_out<W>(
+        &self,
+        winner: W,
+        round: usize,
+        earlier: &[(Seed, [f64; 2])],
+    ) -> (Vec<Seed>, Weights) {
         let plan = SeedPlan::new(self.master);
         let (_, seeds) = plan.held_out.open(Decision::final_choice(winner, plan.validation));
-        let first = round * self.held_out_max;
-        draw(self.episodes.as_deref(), &seeds, first + count).split_off(first)
+        let of_round =
+            |size: usize| first_seeds(&seeds, (round + 1) * size).split_off(round * size);
+        let Some(scenario) = &self.episodes else {
+            return (of_round(self.held_out_max), Weights::new());
+        };
+
+        let sample = Importance::new(scenario, earlier).sample(&of_round(POOL), self.held_out_max);
+        (sample.iter().map(|(seed, _)| *seed).collect(), sample.into_iter().collect())
+    }
+
+    /// The fewest held-out seeds of the first verdict, if they do not depend on the winner.
+    pub(crate) fn foreseen_held_out(&self) -> Option<Vec<Seed>> {
+        self.episodes.is_none().then(|| Seeds::held_out_of(self.master, self.held_out_min))
     }
 
     /// The seeds on which the stress test screens its faults.

@@ -26,6 +26,7 @@ use crate::goals::objective::Objective;
 use crate::plan::SearchPlan;
 use crate::plan::conditions::Condition;
 use crate::plan::criteria::Criteria;
+use crate::plan::seeds::Weights;
 use crate::rating::fate::{BrokenLimit, Fate};
 use crate::stress::faults::{Faults, LEVELS};
 
@@ -117,6 +118,8 @@ pub(crate) struct Trials<'a> {
     /// The baseline's inputs in each variant, or why the scenario cannot have its faults.
     variants: BTreeMap<Variant, Result<Vec<Inputs>, String>>,
     known: BTreeMap<Key, BTreeMap<Seed, TrialResult>>,
+    /// Those of the held-out seeds, once a verdict has drawn them.
+    pub(crate) weights: Weights,
     hazards: Hazards,
     criteria: Criteria,
     count: u64,
@@ -131,6 +134,7 @@ impl<'a> Trials<'a> {
             size: plan.size,
             variants: BTreeMap::new(),
             known: BTreeMap::new(),
+            weights: Weights::new(),
             hazards: Vec::new(),
             criteria: plan.criteria.clone(),
             count: 0,
@@ -151,7 +155,8 @@ impl<'a> Trials<'a> {
     pub(crate) fn for_verdict_in(&self, phase: usize) -> Result<Self, Stopped> {
         let mut trials = Trials::in_phase(self.plan, self.table, phase)?;
         trials.criteria.objectives.clone_from(&self.criteria.objectives);
-        Ok(Trials { size: self.plan.size.with_all_services(), ..trials })
+        let size = self.plan.size.with_all_services();
+        Ok(Trials { size, weights: self.weights.clone(), ..trials })
     }
 
     /// Goes on with the hazards of another part of the search. Returns its own.
@@ -585,9 +590,15 @@ impl<'a> Trials<'a> {
         changes: &Changes,
         (variant, seeds): (impl Into<Variant>, &[Seed]),
     ) -> Result<Vec<Figures>, String> {
-        let known = &self.known[&self.key(changes, variant)];
-        let figures = |observed: &Observed| observed.figures.clone();
-        seeds.iter().map(|seed| known[seed].as_ref().map(figures).map_err(Clone::clone)).collect()
+        let key = self.key(changes, variant);
+        let known = &self.known[&key];
+        let has_episodes = key.variant == Condition::Scenario.into();
+        let figures = |seed: &Seed| {
+            let observed = known[seed].as_ref().map_err(Clone::clone)?;
+            let weight = self.weights.get(seed).copied().filter(|_| has_episodes);
+            Ok(Figures { weight, ..observed.figures.clone() })
+        };
+        seeds.iter().map(figures).collect()
     }
 
     /// The mean of [`Trials::figures`].

@@ -69,6 +69,9 @@ pub(crate) struct Stored {
     /// Of a family or a large system: the held-out seeds, and how many of them the other conditions ran.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     held_out: Option<(Vec<u64>, usize)>,
+    /// The weights of those seeds in their order; empty if all count alike.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    weights: Vec<f64>,
     /// How much of each of their trials was simulated.
     #[serde(default, deserialize_with = "upgrade::size")]
     pub(crate) size: Size,
@@ -116,6 +119,7 @@ pub struct Recommendation {
     criteria: Criteria,
     campaign: Option<SearchCampaign>,
     held_out: Option<(Vec<u64>, usize)>,
+    weights: Vec<f64>,
     size: Size,
     tolerance: Tolerance,
     under_stress: Option<String>,
@@ -152,7 +156,7 @@ impl Stored {
         let mut objectives =
             result.confirmation.outcomes.iter().map(|outcome| outcome.objective.clone());
 
-        // Episodes stratify the held-out seeds, a search on slices varies their number, and a verdict
+        // Episodes weight the held-out seeds, a search on slices varies their number, and a verdict
         // that has failed uses them up. An export cannot derive such seeds from the master seed alone.
         let keeps_seeds = result.confirmation.family.is_some()
             || plan.is_sliced()
@@ -185,6 +189,7 @@ impl Stored {
             under_stress: result.stress_warning(),
             second_answer: result.second_answers().next().map(|point| point.point),
             held_out,
+            weights: result.confirmation.weights(),
         }
     }
 
@@ -237,6 +242,7 @@ impl Recommendation {
             allows_duplicates: false,
             campaign: None,
             held_out: None,
+            weights: Vec::new(),
             size: Size::Whole,
             tolerance: Tolerance::Nothing,
             under_stress: None,
@@ -300,6 +306,7 @@ impl Recommendation {
             changes,
             parameters,
             held_out: stored.held_out,
+            weights: stored.weights,
             size: stored.size,
             tolerance: stored.tolerance,
             under_stress: stored.under_stress,
@@ -343,7 +350,7 @@ impl Recommendation {
             scenarios = plan.scenarios().to_vec();
             count = campaign.settings.held_out as usize;
         }
-        let (seeds, others) = match &self.held_out {
+        let (seeds, others): (Vec<Seed>, _) = match &self.held_out {
             Some((seeds, others)) if !seeds.is_empty() => {
                 (seeds.iter().copied().map(Seed).collect(), seeds.len().min(*others))
             }
@@ -356,6 +363,7 @@ impl Recommendation {
             criteria: &criteria,
             conditions: &conditions_of(&scenarios)?,
             sample: Sample::new(&seeds, &seeds[..others]),
+            weights: &seeds.iter().copied().zip(self.weights.iter().copied()).collect(),
             size: self.size,
         };
         let mut confirmation = hearing.compare(stack)?;

@@ -133,7 +133,9 @@ impl StressFinding {
 
 /// The faults that an attack screens.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Breadth {
+pub(crate) enum Breadth<'a> {
+    /// The counter-cases of these changes of the candidate that strike one service, and so are quick.
+    QuickCounterCases(&'a Changes),
     /// Those that are known to punish the candidate's changes. They find most harm.
     CounterCases,
     All,
@@ -144,7 +146,7 @@ pub(crate) enum Breadth {
 pub(crate) fn find_weaknesses(
     trials: &mut Trials<'_>,
     candidate: &Changes,
-    breadth: Breadth,
+    breadth: Breadth<'_>,
 ) -> Result<(Vec<Faults>, usize), Stopped> {
     let plan = trials.plan;
     let space = &plan.faults;
@@ -162,8 +164,14 @@ pub(crate) fn find_weaknesses(
     sites.retain(|site| review_lacks(*site));
 
     // Only an attack looks for the length of a stall, or the strength of a delay, that hurts most.
-    let mut counter_cases = counter_cases(space, &plan.space, candidate);
+    let punished = if let Breadth::QuickCounterCases(new) = breadth { new } else { candidate };
+    let mut counter_cases = counter_cases(space, &plan.space, punished);
     counter_cases.retain(|fault| review_lacks(fault.site) || at_level(fault.site, 1).is_some());
+
+    let is_wanted = |fault: &Fault| {
+        !matches!(breadth, Breadth::QuickCounterCases(_)) || fault.site.service().is_some()
+    };
+    counter_cases.retain(is_wanted);
 
     // Services that the candidate does not change are attacked last.
     sites.shared_sort_by_key(|site| !site.service().is_none_or(is_changed));
@@ -189,6 +197,7 @@ pub(crate) fn find_weaknesses(
     // Chance seldom draws the worst length of a stall, or the worst second fault.
     let mut pairs = with_fewer_replicas(space, &counter_cases, &tried);
     pairs.extend(with_late_checks(space, &counter_cases));
+    pairs.retain(|pair| pair.iter().all(is_wanted));
     // In a family each seed is another system, and only some of them lack the spare replica.
     let mut aimed = match trials.criteria().family {
         Some(_) => trials.look_closer(candidate, &pairs)?,

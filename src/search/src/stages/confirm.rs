@@ -91,8 +91,10 @@ impl Run<'_> {
         let count = self.cases_needed(&self.winner().clone(), &self.scoring_of_gains());
         self.show_verdict(count);
 
-        let watched = count.max(plan.seeds.held_out_watched);
-        let all = plan.seeds.held_out(self.winner(), self.effort.earlier_verdicts, watched);
+        let round = self.effort.earlier_verdicts;
+        let (all, weights) = plan.seeds.held_out(self.winner(), round, &self.losses_so_far());
+        self.trials.weights = weights;
+        self.held_out.clone_from(&all);
         let count = if self.is_futile(&all[..count])? { plan.seeds.held_out_min } else { count };
         let (seeds, further) = all[..count.max(plan.seeds.held_out_watched)].split_at(count);
         let sample = Sample::new(seeds, &seeds[..plan.seeds.held_out_others]);
@@ -103,6 +105,7 @@ impl Run<'_> {
             criteria: self.trials.criteria(),
             conditions: &plan.conditions[plan.last_phase()],
             sample,
+            weights: &self.trials.weights,
             size: plan.size.with_all_services(),
         };
         let stack = plan.space.apply(self.winner());
@@ -110,7 +113,7 @@ impl Run<'_> {
 
         for judged in hearing.judge(&stack)? {
             self.guard.setbacks.extend(judged.setbacks());
-            self.object(&judged, Evidence::Verdict, None);
+            self.object(&judged, Evidence::Verdict, None)?;
         }
 
         // The held-out trials are new cases, any of which may show harm.
@@ -118,6 +121,20 @@ impl Run<'_> {
             self.check(Check::SingleCases)?;
         }
         Ok(confirmation)
+    }
+
+    /// The losses of the baseline and the winner on the search and validation seeds that both have run.
+    fn losses_so_far(&self) -> Vec<(Seed, [f64; 2])> {
+        let all = [&self.plan.seeds.validation[..], self.search.active_seeds()].concat();
+        let seeds = self.trials.seeds_run(self.winner(), &self.trials.seeds_run(BASELINE, &all));
+        let [before, after] = [BASELINE, self.winner()].map(|side| {
+            self.trials.figures(side, (Condition::Scenario, &seeds)).unwrap_or_default()
+        });
+
+        let scoring = &self.search.scoring;
+        let losses =
+            before.iter().zip(&after).map(|(old, new)| [scoring.loss(old), scoring.loss(new)]);
+        seeds.iter().copied().zip(losses).collect()
     }
 
     /// The sample size of a verdict, by a power analysis of the gains on the validation seeds. A

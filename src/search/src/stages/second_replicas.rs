@@ -1,6 +1,6 @@
 //! An import gets no replicas unasked, since they cost money and their gain would hide that of every
-//! setting. But where they bring most of the gain, the result offers them as a second answer, with a
-//! verdict of its own.
+//! setting. But where they bring most of the gain, the result offers them beside the first answer's
+//! settings, with a verdict of its own.
 
 use hms_machine::format::counted;
 use hms_study::outcomes::Judged;
@@ -13,8 +13,8 @@ use crate::genes::space::Changes;
 use crate::plan::SearchError;
 use crate::plan::seeds::Sample;
 use crate::plan::tolerance::Evidence;
+use crate::rating::rate_one;
 use crate::rating::scoring::Scoring;
-use crate::rating::{Rated, rank, rate_one};
 
 /// The least share of the baseline's loss that the replicas have to remove.
 const GAIN_MIN: f64 = 0.1;
@@ -76,37 +76,32 @@ impl Run<'_> {
     fn find_replicas(&mut self, first_answer: &Changes, gene: usize) -> Result<(), SearchError> {
         let mut scoring = self.search.scoring.clone();
         scoring.criteria.second_replicas = self.plan.space.share_of_second_replicas();
-        for candidate in self.worthwhile(&scoring, first_answer, gene)? {
-            if let Some(offer) = self.confirm_replicas(&scoring, &candidate.changes, gene)? {
-                self.with_replicas = Some((candidate.changes, offer));
-                break;
-            }
+
+        let space = &self.plan.space;
+        let mut changes = first_answer.clone();
+        changes.retain(|other, _| !space.genes[gene].covers(&space.genes[*other]));
+        let replicas = Changes::from([(gene, 0)]);
+        changes.extend(&replicas);
+        let changes = space.valid_part_beside(&changes, &replicas);
+
+        if space.is_valid(&changes) && self.is_worthwhile(&scoring, first_answer, &changes)? {
+            let offer = self.confirm_replicas(&scoring, &changes, gene)?;
+            self.with_replicas = offer.map(|offer| (changes, offer));
         }
         Ok(())
     }
 
-    /// The replicas with the first answer's changes and alone, the better first, if they bring most
-    /// of the gain on the validation seeds.
-    fn worthwhile(
+    /// Whether the replicas bring most of the gain on the validation seeds.
+    fn is_worthwhile(
         &mut self,
         scoring: &Scoring,
         first_answer: &Changes,
-        gene: usize,
-    ) -> Result<Vec<Rated>, SearchError> {
-        let space = &self.plan.space;
+        with_replicas: &Changes,
+    ) -> Result<bool, SearchError> {
         let sample = self.plan.seeds.validation_sample();
-        let alone = Changes::from([(gene, 0)]);
-        let mut together = first_answer.clone();
-        together.retain(|other, _| !space.genes[gene].covers(&space.genes[*other]));
-        together.extend(&alone);
-        let mut candidates = vec![together, alone];
-        candidates.dedup();
-        candidates.retain(|changes| space.is_valid(changes));
-        let without = rate_one(&mut self.trials, scoring, first_answer, sample)?;
-        let needed = without.gain + without.gain.max(GAIN_MIN);
-        let mut ranked = rank(&mut self.trials, scoring, &candidates, sample)?;
-        ranked.retain(|candidate| candidate.gain >= needed);
-        Ok(ranked)
+        let without = rate_one(&mut self.trials, scoring, first_answer, sample)?.gain;
+        let with = rate_one(&mut self.trials, scoring, with_replicas, sample)?.gain;
+        Ok(with >= without + without.max(GAIN_MIN))
     }
 
     /// `None` unless the held-out seeds confirm the gain, and show no harm.
@@ -118,7 +113,7 @@ impl Run<'_> {
     ) -> Result<Option<SecondReplicas>, SearchError> {
         let plan = self.plan;
         let count = self.cases_needed(changes, scoring);
-        let seeds = plan.seeds.held_out(changes, self.effort.earlier_verdicts, count);
+        let seeds = self.held_out[..count].to_vec();
         let sample = Sample::new(&seeds, &seeds[..plan.seeds.held_out_others]);
         self.trials.at(plan.size.with_all_services(), |trials| {
             trials.run(std::slice::from_ref(changes), &sample.batches())
@@ -128,6 +123,7 @@ impl Run<'_> {
             criteria: &scoring.criteria,
             conditions: &plan.conditions[plan.last_phase()],
             sample,
+            weights: &self.trials.weights,
             size: plan.size.with_all_services(),
         };
         let stack = plan.space.apply(changes);

@@ -20,7 +20,7 @@ use crate::goals::objective::Objective;
 use crate::plan::SearchError;
 use crate::plan::conditions::{Condition, Conditions};
 use crate::plan::criteria::Criteria;
-use crate::plan::seeds::Sample;
+use crate::plan::seeds::{Sample, Weights};
 
 /// The most seeds that each other condition gets while its result is inconclusive.
 const OTHER_SEEDS_MAX: usize = 18;
@@ -134,6 +134,7 @@ pub(crate) struct Hearing<'a> {
     /// The scenarios, with the baseline.
     pub(crate) conditions: &'a Conditions,
     pub(crate) sample: Sample<'a>,
+    pub(crate) weights: &'a Weights,
     pub(crate) size: Size,
 }
 
@@ -153,7 +154,9 @@ impl Hearing<'_> {
         let of_seed = |seed: usize| {
             let in_all: Result<Vec<_>, String> =
                 readings.iter().map(|row| row[seed].clone()).collect();
-            self.criteria.figures(&in_all?)
+            let weight =
+                self.weights.get(&seeds[seed]).filter(|_| condition == Condition::Scenario);
+            Ok(Figures { weight: weight.copied(), ..self.criteria.figures(&in_all?)? })
         };
         (0..seeds.len()).map(of_seed).collect::<Result<_, String>>().map_err(|reason| {
             let who = if stack.is_some() { "the best candidate" } else { "the baseline" };
@@ -270,6 +273,11 @@ impl Hearing<'_> {
 }
 
 impl Confirmation {
+    /// The weights of the held-out seeds in their order; empty if all count alike.
+    pub(crate) fn weights(&self) -> Vec<f64> {
+        self.on_seeds[0].iter().filter_map(|figures| figures.weight).collect()
+    }
+
     /// The share by which each of the [`Figures::GAINS_AND_COSTS`] is lower, by its column. Each interval
     /// stands alone, without a correction for the others.
     pub(crate) fn improvements(&self) -> BTreeMap<&'static str, Interval> {
@@ -277,7 +285,8 @@ impl Confirmation {
         let mut improvements = BTreeMap::new();
         for (kind, read) in Figures::GAINS_AND_COSTS {
             // With a seed that only one side has measured, the pairs would have other means than the table.
-            let values = before.iter().zip(after).map(|(old, new)| (read(old), read(new)));
+            let weighted = |seed: &Figures| Some(seed.weight() * read(seed)?);
+            let values = before.iter().zip(after).map(|(old, new)| (weighted(old), weighted(new)));
             let measured = values.filter(|pair| *pair != (None, None));
             let pairs: Option<Vec<(f64, f64)>> = measured.map(|(old, new)| old.zip(new)).collect();
 

@@ -11,7 +11,7 @@
 //! | [`hms_trial::judgement`] | *worse*, *harm* and *collapse*, for each entry of the system |
 //! | `difference` | the paired test, and the interval that belongs to it |
 //! | `cases` | some cases of one kind, on which two rows are compared until the answer is clear |
-//! | `seeds`, `grid` | the cases of episodes: a fair sample of all, or those of each fault and service |
+//! | `seeds`, `importance`, `grid` | the cases of episodes: an even or a weighted sample of all, or those of each fault and service |
 //! | `reactions`, `sample`, `sites` | how long the changed mechanisms take to act, and where a change meets which faults |
 //! | `reach`, `examination` | the part of a system that a change reaches, and the search for what it makes worse |
 //!
@@ -23,6 +23,7 @@ pub mod difference;
 mod examination;
 mod grid;
 mod idle;
+mod importance;
 mod reach;
 mod reactions;
 mod reading;
@@ -39,6 +40,7 @@ pub use examination::{Examination, Suspicion, Test};
 pub use grid::{Fault, Grid, GridError, Side, Site, note_on_missing_episodes};
 pub use hms_trial::judgement::{Figure, Impact, Occasion, Paired, Rise, Severity};
 pub use hms_trial::ranked;
+pub use importance::Importance;
 pub use reach::{Reach, Touch};
 pub use reactions::Reactions;
 pub use reading::{FALLBACK_PRICE, Reading};

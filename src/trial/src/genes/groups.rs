@@ -114,7 +114,8 @@ impl Space {
         self.second_replicas().is_some_and(|gene| changes.contains_key(&gene))
     }
 
-    /// The genes that a search draws from. After them may come one that is only offered.
+    /// The genes that a search draws from. After them may come some that a result or a user can
+    /// still have.
     pub fn searched(&self) -> &[Gene] {
         &self.genes[..self.genes.partition_point(|gene| gene.weight > 0.0)]
     }

@@ -5,12 +5,18 @@
 
 use std::collections::BTreeSet;
 
+use hms_machine::sort::SharedSort;
 use hms_scenario::model::Scenario;
 
-use super::space::CALLEES_NAMED;
+use super::space::{CALLEES_NAMED, Gene, Space};
+use crate::ranked;
 
 /// One retry at each of so many levels stays within the attempts that a chain of calls may have.
 const RETRIED_LEVELS: usize = 3;
+/// With more services than this, the cases of a search strike only some of them.
+const SERVICES_ALL_STRUCK: usize = 12;
+/// The services that may then get an exception from a policy, besides the entries.
+const EXCEPTIONS_MAX: usize = 4;
 
 /// The calls to some services, which one gene can change.
 #[derive(Clone, Debug)]
@@ -45,6 +51,31 @@ pub(super) fn of(scenario: &Scenario) -> Vec<Policy> {
         policy.callees.len() > CALLEES_NAMED && seen.insert(policy.callees.clone())
     });
     policies
+}
+
+impl Space {
+    /// Among many services, leaves the genes of quiet ones out of the search where a gene of several
+    /// services covers them. A change at one of them would seem as good as a policy just because a case
+    /// happens to strike it, and would miss all the others.
+    pub fn prefer_policies(&mut self) {
+        let services = self.scenario.services.len();
+        if self.policies.is_empty() || services <= SERVICES_ALL_STRUCK {
+            return;
+        }
+        let rates = self.scenario.request_rates();
+        let inner = self.policies[0].callees.iter().copied();
+        let by_rate = ranked(inner, |service| rates[*service].iter().sum());
+        let quiet: BTreeSet<usize> = by_rate.into_iter().skip(EXCEPTIONS_MAX).collect();
+
+        let is_shared = |gene: &&Gene| gene.services.len() > 1 && gene.weight > 0.0;
+        let shared: Vec<Gene> = self.genes.iter().filter(is_shared).cloned().collect();
+        for gene in self.genes.iter_mut().filter(|gene| gene.services.len() == 1) {
+            if gene.services.is_subset(&quiet) && shared.iter().any(|wide| wide.covers(gene)) {
+                gene.weight = 0.0;
+            }
+        }
+        self.genes.shared_sort_by_key(|gene| gene.weight == 0.0);
+    }
 }
 
 /// For each service, the calls in the longest chain that leads to it, and in the longest from it.

@@ -4,25 +4,34 @@
 use std::collections::BTreeMap;
 
 use hms_evolve::Rng;
+use hms_evolve::proof::bootstrap::Interval;
 use hms_machine::Seed;
+use hms_machine::format::compact;
 use hms_machine::sort::SharedSort;
 use hms_machine::statistics::average;
 use hms_scenario::model::{EpisodeKind, Scenario};
+use hms_study::outcomes::difference::Question;
+use hms_study::outcomes::ranked;
 use hms_study::units::{percent, signed_change};
 use serde::{Deserialize, Serialize};
 
-use crate::goals::figures::Figures;
+use crate::goals::figures::{Figures, weighted_mean};
 
 /// [`Family::range`] is taken over so many random samples of the held-out cases.
 const SAMPLES: usize = 2_000;
 /// The cases of each sample, drawn with replacement.
 const CASES_PER_SAMPLE: usize = 10;
+/// A kind of fault is named if it holds this share of the errors that remain.
+const REST_NAMED: f64 = 0.2;
 
 /// What depends on the assumptions.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Family {
     /// The share by which the errors fall over ten cases: its 10th and 90th percentile.
     pub range: Option<[f64; 2]>,
+    /// By how much the error rate falls, as a share of the requests.
+    #[serde(default)]
+    pub fall: Option<Interval>,
     /// The error rates under each kind of episode.
     pub by_fault: Vec<ByFault>,
     /// The single cases in which errors rise as much as they do for harm, the worst first.
@@ -48,6 +57,9 @@ pub struct ByFault {
     pub baseline: f64,
     /// The winner's.
     pub optimized: f64,
+    /// Its share of all errors of the winner.
+    #[serde(default)]
+    pub share_of_rest: f64,
 }
 
 /// A case in which the winner is worse.
@@ -101,7 +113,8 @@ impl Family {
     ) -> Family {
         let pairs = error_rates(sides);
         let mut harmed = Vec::new();
-        for (case, (seed, &(baseline, optimized))) in seeds.iter().zip(&pairs).enumerate() {
+        for (case, seed) in seeds.iter().enumerate() {
+            let [baseline, optimized] = sides.map(|side| side[case].error_rate);
             let [before, after] = sides.map(|side| &side[case].cases[0]);
             if after.harm_unlike(before).is_some() {
                 let episode = scenario.episode(*seed).map(|episode| episode.text);
@@ -111,8 +124,29 @@ impl Family {
         let rise = |case: &HarmedCase| case.optimized - case.baseline;
         harmed.shared_sort_by(|first, second| rise(second).total_cmp(&rise(first)));
         let range = range(&pairs, rng);
-        let by_fault = by_fault(scenario, seeds, &pairs);
-        Family { range, by_fault, harmed, ..Family::default() }
+        let by_fault = by_fault(scenario, seeds, sides);
+        let swapped: Vec<_> = pairs.iter().map(|(before, after)| (*after, *before)).collect();
+        let fall = Question::rise(&swapped).alone().interval;
+        Family { range, fall, by_fault, harmed, ..Family::default() }
+    }
+
+    /// The fall of the errors in points, and the faults that hold most of the others. `None` without
+    /// episodes.
+    pub fn rest_text(&self) -> Option<String> {
+        let Interval { estimate, low, high } = self.fall.filter(|fall| fall.estimate > 0.0)?;
+        let [fall, low, high] = [estimate, low, high].map(|share| compact(100.0 * share));
+        let mut text = format!("That is {fall} points fewer errors (95 % CI {low} to {high}).");
+
+        let largest = ranked(self.by_fault.iter(), |kind| kind.share_of_rest);
+        let least = largest.first()?.share_of_rest.min(REST_NAMED);
+        let named = largest.iter().filter(|kind| kind.share_of_rest >= least && least > 0.0);
+        let part =
+            |kind: &&ByFault| format!("{:.0} % when {}", 100.0 * kind.share_of_rest, kind.fault);
+        let parts: Vec<String> = named.map(part).collect();
+        if !parts.is_empty() {
+            text += &format!(" Of those that remain: {}.", parts.join("; "));
+        }
+        Some(text)
     }
 
     /// [`Family::range`] in a sentence.
@@ -137,12 +171,15 @@ impl Family {
     }
 }
 
-/// The error rates of two stacks on each seed.
+/// The error rates of two stacks on each seed, times the seed's weight relative to the others'. So
+/// only their means and sums are rates.
 pub(crate) fn error_rates([baseline, candidate]: [&[Figures]; 2]) -> Vec<(f64, f64)> {
+    let usual = average(baseline.iter().map(Figures::weight));
+    let weighted = |figures: &Figures| figures.weight() / usual * figures.error_rate;
     baseline
         .iter()
         .zip(candidate)
-        .map(|(before, after)| (before.error_rate, after.error_rate))
+        .map(|(before, after)| (weighted(before), weighted(after)))
         .collect()
 }
 
@@ -162,19 +199,34 @@ fn range(pairs: &[(f64, f64)], rng: &mut Rng) -> Option<[f64; 2]> {
     Some([*gains.get(gains.len() / 10)?, gains[gains.len() * 9 / 10]])
 }
 
-/// The means of pairs of error rates, for each kind of episode among their seeds.
-pub(crate) fn by_fault(scenario: &Scenario, seeds: &[Seed], pairs: &[(f64, f64)]) -> Vec<ByFault> {
-    let mut kinds: BTreeMap<EpisodeKind, Vec<(f64, f64)>> = BTreeMap::new();
-    for (seed, pair) in seeds.iter().zip(pairs) {
+/// The mean error rates of two stacks, for each kind of episode among their seeds.
+pub(crate) fn by_fault(
+    scenario: &Scenario,
+    seeds: &[Seed],
+    sides: [&[Figures]; 2],
+) -> Vec<ByFault> {
+    let pairs = error_rates(sides);
+    let mut kinds: BTreeMap<EpisodeKind, Vec<usize>> = BTreeMap::new();
+    for (case, seed) in seeds.iter().enumerate().take(pairs.len()) {
         if let Some(episode) = scenario.episode(*seed) {
-            kinds.entry(episode.kind).or_default().push(*pair);
+            kinds.entry(episode.kind).or_default().push(case);
         }
     }
-    let row = |(kind, pairs): (EpisodeKind, Vec<(f64, f64)>)| ByFault {
-        fault: kind.clause().to_owned(),
-        cases: pairs.len(),
-        baseline: average(pairs.iter().map(|(before, _)| before)),
-        optimized: average(pairs.iter().map(|(_, after)| after)),
+
+    let rest: f64 = pairs.iter().map(|(_, after)| after).sum();
+    let row = |(kind, cases): (EpisodeKind, Vec<usize>)| {
+        let [baseline, optimized] = sides.map(|side| {
+            let own = cases.iter().map(|case| &side[*case]);
+            weighted_mean(own, |figures| Some(figures.error_rate)).unwrap_or(0.0)
+        });
+        let own_rest: f64 = cases.iter().map(|case| pairs[*case].1).sum();
+        ByFault {
+            fault: kind.clause().to_owned(),
+            cases: cases.len(),
+            baseline,
+            optimized,
+            share_of_rest: own_rest / rest.max(f64::MIN_POSITIVE),
+        }
     };
     kinds.into_iter().map(row).collect()
 }

@@ -4,6 +4,7 @@ use hms_evolve::proof::bootstrap::Interval;
 use hms_study::outcomes::{Figure, Setback, Severity};
 use hms_study::units::{percent, signed_change};
 
+use super::family::Family;
 use crate::goals::limits::Constraint;
 use crate::goals::objective::Objective;
 use crate::stages::verdict::{Comparison, Confirmation, Finding, Outcome};
@@ -109,7 +110,8 @@ impl Confirmation {
             headlines.push(self.headline(WRITES, [before, after].map(percent), None));
         }
         let family = self.family.as_ref().filter(|_| self.finding.is_confirmed());
-        headlines.extend(family.and_then(|family| family.range_text()));
+        headlines.extend(family.and_then(Family::rest_text));
+        headlines.extend(family.and_then(Family::range_text));
         headlines
     }
 

@@ -221,8 +221,12 @@ impl<'a> Search<'a> {
         }
 
         let calm = trials.readings(BASELINE, Condition::NoFaults).pop();
-        let mut rules = BTreeSet::from(Rule::ALL.map(|rule| rule.changes(self.space, calm)));
-        rules.extend(policies::uniform(self.space));
+        // The rule of thumb has a change for each service, which a policy has in one.
+        let is_tried = |rule: &Rule| *rule != Rule::OfThumb || self.space.policies.is_empty();
+        let mut rules = policies::uniform(self.space);
+        rules.extend(
+            Rule::ALL.into_iter().filter(is_tried).map(|rule| rule.changes(self.space, calm)),
+        );
         rules.remove(BASELINE);
         rules.into_iter().collect()
     }

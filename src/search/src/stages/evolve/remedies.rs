@@ -327,6 +327,7 @@ impl<'a> SystemRemedies<'a> {
             let policies = self.space.policies.iter().map(|policy| dial.under(policy, value));
             let parts = policies.filter(|part| !part.is_empty()).chain([dial.everywhere(value)]);
             places.extend(parts.map(|part| dial.replaced(parent, part)));
+            places.extend(self.shorter_below(dial, gene, value).map(|part| with(parent, part)));
         }
         for (&gene, &value) in present.iter().filter(|_| present.len() > 1) {
             // The other places may hold this one back, as a caller's timeout does its callee's.
@@ -339,6 +340,24 @@ impl<'a> SystemRemedies<'a> {
             }
         }
         interleaved(vec![values, places])
+    }
+
+    /// The timeout of a policy, halved for each narrower one. A retry further down then has its turn
+    /// before the one above it repeats the whole call.
+    fn shorter_below(
+        &self,
+        dial: &Dial<'_>,
+        gene: usize,
+        value: Value,
+    ) -> impl Iterator<Item = Changes> {
+        let wide = &self.space.genes[gene];
+        let half = number(value).filter(|_| matches!(wide.setting.values, Values::Timeouts));
+        let half = half.map(|seconds| wide.values[wide.nearest(seconds / 2.0)]);
+        let parts =
+            self.space.policies.iter().filter_map(move |policy| Some(dial.under(policy, half?)));
+        parts.filter(|part| {
+            !part.is_empty() && part.keys().all(|narrow| wide.covers(&self.space.genes[*narrow]))
+        })
     }
 
     /// The parent with two settings of a remedy changed together.

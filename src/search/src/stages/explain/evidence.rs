@@ -14,7 +14,7 @@ use crate::genes::space::{CALLEES_NAMED, Changes, Gene, Space};
 use crate::genes::traced;
 use crate::plan::conditions::Condition;
 use crate::rating::trials::{BASELINE, Trials};
-use crate::stages::answer::family::{ByFault, by_fault, error_rates};
+use crate::stages::answer::family::{ByFault, by_fault};
 
 /// The sentences for one change of the winner, which has run the validation and held-out `seeds`.
 pub(crate) fn of_change(
@@ -79,7 +79,7 @@ fn helped(
     trials.run(&[rest, winner].map(Clone::clone), &[batch])?;
     let [without, with] =
         [rest, winner].map(|side| trials.figures(side, batch).unwrap_or_default());
-    let mut kinds = by_fault(&trials.plan.space.scenario, seeds, &error_rates([&without, &with]));
+    let mut kinds = by_fault(&trials.plan.space.scenario, seeds, [&without, &with]);
     kinds.retain(|kind| fall(kind) > 0.0 && percent(kind.baseline) != percent(kind.optimized));
     kinds.shared_sort_by(|first, second| fall(second).total_cmp(&fall(first)));
     Ok(kinds)

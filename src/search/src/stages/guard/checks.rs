@@ -8,6 +8,7 @@ use hms_study::outcomes::{
     Table, Touch, seeds,
 };
 
+use crate::genes::space::Changes;
 use crate::plan::SearchError;
 use crate::plan::budget::{REPLAYS_MAX, SITE_CASES_MAX, SITES_MAX, STRESS_FINDINGS_MAX};
 use crate::plan::conditions::Condition;
@@ -56,7 +57,7 @@ pub(crate) fn review(
 }
 
 impl Run<'_> {
-    fn checked_stack(&self) -> Configuration {
+    pub(super) fn checked_stack(&self) -> Configuration {
         self.plan.space.apply(&self.guard.checked)
     }
 
@@ -69,7 +70,7 @@ impl Run<'_> {
         Ok(judged)
     }
 
-    fn note(&mut self, judged: &Judged) {
+    fn note(&mut self, judged: &Judged) -> Result<(), Stopped> {
         self.guard.setbacks.extend(judged.setbacks());
 
         // A review simulates only a part of the system, whose services have other positions.
@@ -78,7 +79,7 @@ impl Run<'_> {
         let name = episode.and_then(|episode| Some(&part.services[episode.service?.index()].name));
         let mut services = self.plan.space.scenario.services.iter();
         let target = services.position(|service| Some(&service.name) == name);
-        self.object(judged, Evidence::Review, target);
+        self.object(judged, Evidence::Review, target)
     }
 
     pub(super) fn check_by_review(&mut self) -> Result<(), SearchError> {
@@ -94,8 +95,7 @@ impl Run<'_> {
 
         self.guard.note_on_sample = note_on_sample;
         self.trials.count_others(trials);
-        findings.iter().for_each(|judged| self.note(judged));
-        Ok(())
+        Ok(findings.iter().try_for_each(|judged| self.note(judged))?)
     }
 
     /// Each case is another system, and may be the user's. So one collapse is enough, and one case
@@ -110,7 +110,7 @@ impl Run<'_> {
             };
             let mut judged = self.judge(&cases, 1)?;
             judged.rises.retain(|(rise, _)| rise.figure == Figure::Collapse);
-            self.note(&judged);
+            self.note(&judged)?;
         }
         let scenario = self.plan.inputs().stated_scenario();
         let mut sites = Vec::new();
@@ -136,14 +136,14 @@ impl Run<'_> {
                 condition,
             };
             let judged = self.judge(&cases, SITE_CASES_FIRST)?;
-            self.note(&judged);
+            self.note(&judged)?;
         }
         Ok(())
     }
 
-    /// The first part of the stress test.
-    pub(super) fn check_counter_cases(&mut self) -> Result<(), Stopped> {
-        self.attack(Breadth::CounterCases, &[]).map(drop)
+    /// The part of the stress test that concerns some `new` changes of the candidate.
+    pub(super) fn check_counter_cases(&mut self, new: &Changes) -> Result<(), Stopped> {
+        self.attack(Breadth::QuickCounterCases(new), &[]).map(drop)
     }
 
     /// The stress test. A candidate that fails in its own counter-cases meets no other faults,
@@ -167,7 +167,11 @@ impl Run<'_> {
 
     /// Searches for faults under which the candidate is worse than the baseline. Then tests these,
     /// the faults of the `known` setbacks, and those that have rejected earlier candidates.
-    fn attack(&mut self, breadth: Breadth, known: &[StressFinding]) -> Result<StressTest, Stopped> {
+    fn attack(
+        &mut self,
+        breadth: Breadth<'_>,
+        known: &[StressFinding],
+    ) -> Result<StressTest, Stopped> {
         let plan = self.plan;
         let candidate = &self.guard.checked;
         let (mut suspects, tried) = find_weaknesses(&mut self.trials, candidate, breadth)?;
@@ -200,7 +204,7 @@ impl Run<'_> {
             let was_added = added.contains(faults);
 
             let earlier_objections = self.guard.objections.len();
-            self.object(&judged, Evidence::under(faults), faults[0].site.service());
+            self.object(&judged, Evidence::under(faults), faults[0].site.service())?;
             if self.guard.objections.len() > earlier_objections && self.guard.wants_another() {
                 if !was_added {
                     self.guard.rejecting_faults.push(faults.clone());

@@ -8,7 +8,7 @@ pub(crate) mod checks;
 
 use hms_machine::sort::SharedSort;
 use hms_study::outcomes::difference::{LEVEL, p_above};
-use hms_study::outcomes::{Judged, Setback, Stopped};
+use hms_study::outcomes::{Cases, Judged, Rise, Setback, Size, Stopped};
 
 use super::attack::StressTest;
 use super::evolve::SearchEnd;
@@ -240,8 +240,10 @@ impl Run<'_> {
                 break;
             }
 
+            let mut new = leader.clone();
+            new.retain(|gene, value| self.guard.checked.get(gene) != Some(value));
             self.guard.turn_to(&leader);
-            self.check_counter_cases()?;
+            self.check_counter_cases(&new)?;
             if self.guard.wants_another() {
                 self.reject()?;
             }
@@ -298,7 +300,12 @@ impl Run<'_> {
 
     /// Records each setback that is not tolerated as an objection to the candidate, and its worst
     /// cases as a hazard that later ones must pass. `target` is the service that has the fault.
-    pub(super) fn object(&mut self, judged: &Judged, evidence: Evidence, target: Option<usize>) {
+    pub(super) fn object(
+        &mut self,
+        judged: &Judged,
+        evidence: Evidence,
+        target: Option<usize>,
+    ) -> Result<(), Stopped> {
         let tolerance = self.guard.tolerance;
         for ((rise, _), setback) in judged.rises.iter().zip(judged.setbacks()) {
             if tolerance.allows(rise, evidence) {
@@ -307,10 +314,28 @@ impl Run<'_> {
 
             self.guard.objections.push(setback);
             if self.guard.wants_another() {
+                let thinned = self.thinned(judged, rise)?;
+                let shown = thinned.as_ref().filter(|(_, rise)| !tolerance.allows(rise, evidence));
+                let (judged, rise) = shown.map_or((judged, rise), |(judged, rise)| (judged, rise));
                 let cases = WorstCases::new(judged, rise, tolerance.size(rise, evidence), target);
                 self.trials.add_hazard(Hazard::Setback(Box::new(cases)), &self.guard.checked);
             }
         }
+        Ok(())
+    }
+
+    /// A rise in the same cases with fewer requests, if they can have fewer. Every repair runs a
+    /// hazard, so it keeps the real rate only if it needs that to show.
+    fn thinned(&mut self, judged: &Judged, rise: &Rise) -> Result<Option<(Judged, Rise)>, Stopped> {
+        let (true, Size::Real(extent)) = (self.plan.is_sliced(), judged.cases.size) else {
+            return Ok(None);
+        };
+        let cases = Cases { size: Size::Thinned(extent), ..judged.cases.clone() };
+        let thinned = cases.compare(self.trials.table, &self.checked_stack())?;
+        self.trials.count_others(2 * thinned.paired.cases());
+
+        let rise = thinned.paired.rise(rise.figure, rise.entry);
+        Ok(Some((thinned, rise)))
     }
 
     /// Rejects the winner, and chooses among its repairs and the rest of the population.
@@ -342,7 +367,8 @@ impl Run<'_> {
         // those.
         let has_room =
             |rounds| self.share != Share::Gate || self.has_room_for_gate(Share::Gate, rounds);
-        let is_polished = self.share == Share::Gate && self.plan.polish_trials() > 0;
+        let is_polished =
+            self.share == Share::Gate && self.plan.polish_trials() > 0 && !self.plan.is_sliced();
         let mending = if !has_room(1) || self.guard.only_drops() {
             Mending::OnlyDrop
         } else if is_polished && has_room(ROUNDS_AFTER_ANY_STEP) {
