@@ -134,7 +134,7 @@ target = { service = "api", replica = "random" }
 "#;
 
 #[test]
-fn a_large_system_is_searched_on_a_scaled_model_and_judged_at_full_size() {
+fn a_large_system_is_searched_with_fewer_requests_and_judged_with_all() {
     let bench = Bench::new();
     bench.write("large.toml", LARGE);
     let evolve = [
@@ -154,8 +154,8 @@ fn a_large_system_is_searched_on_a_scaled_model_and_judged_at_full_size() {
     );
     let result = first.json();
     assert!(result["verdict"].to_string().contains("confirmed"), "{result}");
-    assert!(result["notes"].to_string().contains("1/85 and 1/17 of the requests"), "{result}");
-    // A few errors before an ejection are one in 10,000 requests only at full size.
+    assert!(result["notes"].to_string().contains("is from slices of it"), "{result}");
+    // A few errors before an ejection are one in 10,000 requests only at the real rate.
     let after = result["conditions"][0]["optimized"]["error_rate"].as_f64().unwrap();
     assert!(after < 5e-4, "{after}");
     let mut again = bench.hms(&[&evolve[..], &["--jobs", "1", "--resume"]].concat()).json();

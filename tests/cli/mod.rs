@@ -39,6 +39,7 @@ mod outages;
 mod passing_faults;
 mod plans;
 mod platforms;
+mod policies;
 mod presets;
 mod proxies;
 mod replay;

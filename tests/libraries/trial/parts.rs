@@ -1,10 +1,10 @@
-//! Scaled models and runs that end early, against whole runs at full size.
+//! Slices, thinned runs and runs that end early, against whole ones.
 
 use std::sync::Arc;
 
 use hms_machine::{Seed, ServiceId};
 use hms_scenario::model::Scenario;
-use hms_trial::scaled::{Scale, greatest_divisor};
+use hms_trial::part::{Part, Thinning};
 use hms_trial::{Outcome, Trial};
 
 /// 20 workers, of which 13 are busy.
@@ -40,36 +40,122 @@ fn whole_and_settled(scenario: &Arc<Scenario>) -> [Outcome; 2] {
         .map(|ends_when_settled| Trial { ends_when_settled, ..trial(scenario, "") }.run().unwrap())
 }
 
-#[test]
-fn a_scaled_model_is_as_busy_and_a_timeout_cuts_as_much_of_it() {
-    let scenario = parse(SCENARIO);
-    let scale = Scale::new(&scenario, 7);
-    let small = scale.apply(trial(&scenario, "[[override]]\ntimeout = '40ms'"));
-    let outcome = small.run().unwrap();
-    let tally = outcome.recorder.reasons.of(ServiceId::from_index(0)).unwrap();
-    assert!(tally.requests.abs_diff(5_570) < 200, "{}", tally.requests);
-    let busy =
-        tally.worker_time().as_secs_f64() / 120.0 / f64::from(small.scenario.services[0].workers);
-    assert!((busy - 0.65).abs() < 0.05, "{busy}");
-    // e^-2 of the waits are longer than twice their mean, and queueing adds a little.
-    let cut = outcome.objective("client_loss").unwrap();
-    assert!((0.125..0.18).contains(&cut), "{cut}");
-    let longest = scale.real_seconds(outcome.objective("latency_p99").unwrap());
-    assert!((0.037..0.0401).contains(&longest), "{longest}");
+/// `web` and `app` both need `store`. `web` also asks `search` for half of its requests, and that
+/// asks `index`.
+const SHOP: &str = r#"version = 1
+run = { duration = "43s", warmup = "3s", running = true }
+cluster = { nodes = 3 }
+load = [
+  { service = "web", arrivals = "400/s", timeout = "10s" },
+  { service = "app", arrivals = "100/s", timeout = "10s" },
+  { service = "help", arrivals = "100/s", timeout = "10s" },
+]
+[[service]]
+name = "web"
+replicas = 2
+workers = 60
+work = "10us"
+call = [{ service = "store", timeout = "10s" }, { service = "search", chance = 0.5, timeout = "10s" }]
+[[service]]
+name = "app"
+replicas = 2
+workers = 30
+work = "10us"
+call = [{ service = "store", timeout = "10s" }]
+[[service]]
+name = "help"
+workers = 30
+work = "10us"
+[[service]]
+name = "store"
+replicas = 3
+workers = 30
+work = "10us"
+wait = "10ms"
+[[service]]
+name = "search"
+workers = 100
+work = "10us"
+wait = { kind = "exponential", mean = "20ms" }
+call = [{ service = "index", timeout = "10s" }]
+[[service]]
+name = "index"
+workers = 100
+work = "10us"
+wait = { kind = "exponential", mean = "30ms" }
+"#;
+const HANG: &str = "kind = 'hang'\ntarget = { service = 'store', replica = 0 }";
+const RETRY: &str = "[[override]]\nto = 'store'\ntimeout = '500ms'\nretry.attempts = 2";
+
+fn slice(whole: Trial) -> Trial {
+    Part::slice(&whole.scenario).apply(whole)
+}
+
+fn requests_to(outcome: &Outcome, service: usize) -> u64 {
+    outcome.recorder.reasons.of(ServiceId::from_index(service)).map_or(0, |tally| tally.requests)
 }
 
 #[test]
-fn a_bottleneck_keeps_a_worker_and_a_closed_load_its_size() {
-    let divisor = |text: &str| greatest_divisor(&parse(text));
-    assert_eq!(divisor(SCENARIO), 22);
-    // These users leave no room for a stretch.
-    let hasty = SCENARIO.replace("\"10s\"", "\"200ms\"");
-    assert_eq!(divisor(&hasty), 3);
-    assert_eq!(divisor(&hasty.replace("workers = 10", "workers = 2")), 2);
-    assert_eq!(
-        divisor(&SCENARIO.replace("\"650/s\"", "{ kind = 'closed', clients = 900, think = '1s' }")),
-        1
-    );
+fn a_slice_has_all_callers_of_the_fault_and_the_error_rate_of_all_users() {
+    let scenario = with_fault(SHOP, HANG);
+    for overrides in ["", RETRY] {
+        let whole = trial(&scenario, overrides).run().unwrap();
+        let sliced = slice(trial(&scenario, overrides));
+        let thinned = Thinning(4).apply(sliced.clone()).run().unwrap();
+        let sliced = sliced.run().unwrap();
+        assert_eq!([requests_to(&sliced, 4), requests_to(&sliced, 5)], [0, 0]);
+
+        let errors = |outcome: &Outcome| outcome.objective("client_loss").unwrap();
+        for (part, tolerance) in [(&sliced, 0.1), (&thinned, 0.2)] {
+            let ratio = errors(part) / errors(&whole);
+            assert!((ratio - 1.0).abs() < tolerance, "{} and {}", errors(part), errors(&whole));
+        }
+    }
+}
+
+#[test]
+fn the_calls_that_leave_a_slice_keep_their_mean_time_and_their_tail() {
+    let scenario = with_fault(SHOP, "kind = 'errors'\nshare = 0.01\ntarget = { service = 'help' }");
+    let whole = trial(&scenario, "").run().unwrap();
+    let sliced = slice(trial(&scenario, "")).run().unwrap();
+    assert!(2 * sliced.events < whole.events, "{} of {}", sliced.events, whole.events);
+
+    for (name, tolerance) in [("latency_mean", 0.08), ("latency_p99", 0.15)] {
+        let ratio = sliced.objective(name).unwrap() / whole.objective(name).unwrap();
+        assert!((ratio - 1.0).abs() < tolerance, "{name}: {ratio}");
+    }
+}
+
+#[test]
+fn a_surge_a_calm_run_and_a_service_that_fails_by_itself_leave_nothing_out() {
+    let failing = SHOP.replace("name = \"index\"", "name = \"index\"\nerrors = 0.01");
+    for scenario in
+        [with_fault(SHOP, "kind = 'surge'\nfactor = 2"), parse(SHOP), with_fault(&failing, HANG)]
+    {
+        assert_eq!(Part::slice(&scenario).share(), 1.0);
+    }
+}
+
+#[test]
+fn a_thinned_model_keeps_its_times_and_queues_little_more() {
+    let scenario = parse(SCENARIO);
+    let small = Thinning(7).apply(trial(&scenario, "[[override]]\ntimeout = '40ms'"));
+    let outcome = small.run().unwrap();
+    assert!(requests_to(&outcome, 0).abs_diff(5_570) < 200, "{}", requests_to(&outcome, 0));
+
+    // One or two workers would wait 13 times or 28 % as long as they serve.
+    assert_eq!(small.scenario.services[0].workers, 3);
+    // e^-2 of the waits are longer than twice their mean, and queueing adds a little.
+    let cut = outcome.objective("client_loss").unwrap();
+    assert!((0.125..0.18).contains(&cut), "{cut}");
+}
+
+#[test]
+fn only_open_loads_with_many_calls_are_thinned() {
+    let thinning = |arrivals: &str| Thinning::of(&parse(&SCENARIO.replace("\"650/s\"", arrivals)));
+    assert_eq!(thinning("'4000/s'"), Thinning(10));
+    assert_eq!(thinning("'400/s'"), Thinning::NONE);
+    assert_eq!(thinning("{ kind = 'closed', clients = 9000, think = '1s' }"), Thinning::NONE);
 }
 
 #[test]

@@ -197,6 +197,7 @@ pub(crate) fn find_weaknesses(
     // Chance seldom draws the worst length of a stall, or the worst second fault.
     let mut pairs = with_fewer_replicas(space, &counter_cases, &tried);
     pairs.extend(with_late_checks(space, &counter_cases));
+    pairs.extend(with_silence(space, &counter_cases));
     pairs.retain(|pair| pair.iter().all(is_wanted));
     // In a family each seed is another system, and only some of them lack the spare replica.
     let mut aimed = match trials.criteria().family {
@@ -250,6 +251,26 @@ fn with_late_checks(space: &FaultSpace, counter_cases: &[Fault]) -> Vec<Faults> 
         pairs.extend(others.map(|other| with_fault(vec![*late], other)));
     }
     pairs
+}
+
+/// A timeout or an ejection that a stall punishes costs more once a lost replica stays away for long,
+/// or the users' calls have fewer replicas to try. So each stalling service also stalls during a slow
+/// start, and hangs while an entry lacks a replica, as does a host. Answers of the search benchmark
+/// have done harm under each of these pairs.
+fn with_silence(space: &FaultSpace, counter_cases: &[Fault]) -> BTreeSet<Faults> {
+    let entry = hms_trial::entries(space.original.scenario())[0].index();
+    let full = |kind, at| Fault::full(Site { kind, at });
+
+    let mut pairs = Vec::new();
+    for stall in counter_cases.iter().filter(|fault| fault.site.kind == EpisodeKind::ServiceStall) {
+        let at = stall.site.at;
+        let half_stall = Fault { duration: LEVELS / 2, ..Fault::full(stall.site) };
+        pairs.push([half_stall, full(EpisodeKind::SlowStart, at)]);
+        pairs.push([full(EpisodeKind::ServiceHang, at), full(EpisodeKind::Down, entry)]);
+        pairs.push([full(EpisodeKind::HostPause, 0), full(EpisodeKind::Down, entry)]);
+    }
+    pairs.retain(|pair| pair.iter().all(|fault| space.sites.contains(&fault.site)));
+    pairs.into_iter().map(|[first, second]| with_fault(vec![first], second)).collect()
 }
 
 /// Spare replicas hide a needless restart or ejection. So the loss of a replica is paired with each

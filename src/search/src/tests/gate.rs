@@ -5,14 +5,15 @@ use hms_machine::{Duration, Seed};
 use hms_scenario::model::EpisodeKind;
 use hms_stack::Value;
 use hms_study::cache::Cache;
-use hms_study::outcomes::{Figure, Severity, Table};
+use hms_study::outcomes::{Figure, Setback, Severity, Table};
 use hms_trial::Detail;
 
-use crate::genes::space::Changes;
+use crate::compare::benchmark::Problem;
+use crate::genes::space::{Changes, Gene};
 use crate::goals::figures::{Figures, Healing};
 use crate::plan::SearchPlan;
 use crate::plan::criteria::Criteria;
-use crate::plan::method::Stage;
+use crate::plan::method::{Check, Stage};
 use crate::plan::request::Request;
 use crate::plan::tolerance::{Evidence, Tolerance};
 use crate::rating::rate;
@@ -135,6 +136,123 @@ fn a_repaired_probe_still_gains_and_does_no_harm_at_any_length_of_a_stall() {
             let rise = run.trials.paired(&winner, (&faults, &seeds)).worst(Figure::Errors);
             assert!(rise.size(Severity::Harm) < 1.0, "{level}: {rise:?}");
         }
+    });
+}
+
+/// The candidate with these changes, each as its place, its setting and its value in words.
+fn candidate_of(plan: &SearchPlan, changes: &[[&str; 3]]) -> Changes {
+    let find = |[place, setting, value]: &[&str; 3]| {
+        let is_it = |gene: &Gene| gene.place() == *place && gene.setting.name == *setting;
+        let at =
+            plan.space.genes.iter().position(is_it).unwrap_or_else(|| panic!("{place}: {setting}"));
+        let gene = &plan.space.genes[at];
+        (at, gene.values.iter().position(|offered| gene.text(Some(*offered)) == *value).unwrap())
+    };
+    changes.iter().map(find).collect()
+}
+
+#[test]
+fn the_stress_test_rejects_the_answers_of_the_benchmark_that_do_harm_under_two_faults() {
+    let all = "calls to api1, api2, web";
+    let reads = "calls to api1, api2, web (reads only)";
+    let answers: [(&str, &[[&str; 3]]); 3] = [
+        (
+            "mesh-21-v1",
+            &[
+                ["all calls", "timeout", "3 s"],
+                [reads, "retry.errors", "on"],
+                [reads, "retry.timeouts", "on"],
+                ["all calls", "outlier.consecutive", "1"],
+                ["all calls", "outlier.ejected_share", "50 %"],
+            ],
+        ),
+        (
+            "haproxy-22-v1",
+            &[
+                [all, "balancing.retry_target", "other"],
+                [all, "timeout", "3 s"],
+                [all, "retry.attempts", "3"],
+                [reads, "retry.timeouts", "on"],
+                ["calls to web", "active_check.error_limit", "5"],
+                ["calls to api1", "active_check.error_limit", "5"],
+                ["calls to api2", "active_check.error_limit", "10"],
+            ],
+        ),
+        (
+            "nginx-23-v1",
+            &[
+                ["calls to web", "timeout", "3 s"],
+                ["calls to api1", "timeout", "2 s"],
+                ["calls to api2", "timeout", "2 s"],
+                ["calls to web", "retry.errors", "on"],
+                ["calls to api1", "retry.errors", "on"],
+                ["calls to web", "balancing.choice", "least outstanding"],
+                [all, "passive_check.max_fails", "3"],
+                ["calls to web", "passive_check.enabled", "off"],
+                ["calls to api1", "passive_check.enabled", "off"],
+            ],
+        ),
+    ];
+
+    let mut passed = Vec::new();
+    for (name, changes) in answers {
+        let inputs = Problem::named(name).unwrap().inputs(Seed(1)).unwrap();
+        let mut plan = SearchPlan::new(&inputs, name, &Request::default()).unwrap();
+        plan.method.checks = vec![Check::Stress];
+        with_trials(&plan, |trials| {
+            let mut run = Run::begin(trials, 0, Surroundings::quiet(&|_| Ok(()))).unwrap();
+            let sample = plan.seeds.validation_sample();
+            let answer = candidate_of(&plan, changes);
+            run.finalists = rate(&mut run.trials, &run.search.scoring, &[answer], sample).unwrap();
+            run.perform(&[Stage::Guard]).unwrap();
+
+            let setbacks = run.guard.rejected.iter().take(1).flat_map(|first| &first.setbacks);
+            let found: Vec<String> = setbacks.map(Setback::text).collect();
+            println!("{name}: {found:?}");
+            passed.extend(found.is_empty().then_some(name));
+        });
+    }
+    assert_eq!(passed, [""; 0]);
+}
+
+#[test]
+fn a_hasty_timeout_of_a_large_system_is_repaired_before_the_first_generation_ends() {
+    // The workers can hold all requests of a stall, so waiting loses none.
+    let scenario = "version = 1
+        run = { duration = '63s', warmup = '3s', running = true }
+        cluster.nodes = 3
+        episodes.stuck = 1
+        load = [{ service = 'web', arrivals = '600/s', timeout = '10s' }]
+        [[service]]
+        name = 'web'
+        replicas = 2
+        workers = 4000
+        work = '10us'
+        call = [{ service = 'store', timeout = '10s' }]
+        [[service]]
+        name = 'store'
+        replicas = 2
+        workers = 4000
+        work = '10us'
+        wait = '10ms'";
+    let stack =
+        "extends = 'istio'\noverride = [{ to = 'store', retry.timeouts = true }]".to_owned();
+    let texts = Texts { scenario: scenario.to_owned(), files: Vec::new(), stack };
+    let inputs = Inputs::from_texts(texts, Seed(1), Detail::Changes).unwrap();
+    let request =
+        Request { genes: vec!["timeout".to_owned()], trials: Some(1), ..Request::default() };
+    let mut plan = SearchPlan::new(&inputs, "today", &request).unwrap();
+    plan.start = candidate_of(&plan, &[["web → store", "timeout", "250 ms"]]);
+
+    with_trials(&plan, |trials| {
+        let mut run = Run::begin(trials, 0, Surroundings::quiet(&|_| Ok(()))).unwrap();
+        run.perform(&[Stage::Evolve]).unwrap();
+        assert_eq!(run.effort.generations, 1);
+
+        let setback = &run.guard.rejected[0].setbacks[0];
+        assert!(setback.severity == Severity::Harm && setback.baseline < 0.001, "{setback:?}");
+        assert!(run.guard.rejected.iter().all(|rejected| rejected.changes != *run.search.leader()));
+        assert!(run.search.population[0].gain > 0.5, "{:?}", run.search.population[0]);
     });
 }
 

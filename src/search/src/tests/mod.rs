@@ -12,6 +12,7 @@ mod operators;
 mod pooling;
 mod reference;
 pub(crate) mod searching;
+mod verdicts;
 mod workers;
 
 use std::path::PathBuf;

@@ -8,7 +8,7 @@ use hms_trial::Detail;
 use hms_trial::settings::{self, Scope};
 
 use crate::cache::Cache;
-use crate::outcomes::{Reading, Size, Table};
+use crate::outcomes::{Extent, Reading, Size, Table};
 
 /// Three tiers with two callers of one service, calls side by side, a write, and few workers. Each
 /// case draws whether its servers pass deadlines on.
