@@ -56,7 +56,7 @@ const TRIALS_MAX: u64 = 2_400;
 /// The default number of search trials if each trial is one episode.
 const EPISODE_TRIALS: u64 = 2_000;
 /// The same for a large system, whose gain comes from a few policies.
-const SLICED_TRIALS: u64 = 600;
+const SLICED_TRIALS: u64 = 1_000;
 
 /// A search that is ready to run.
 #[derive(Clone, Debug)]

@@ -146,7 +146,8 @@ impl Seeds {
         let mut validation = settings.validation as usize;
         if shape.has_episodes {
             scale = Seeds::scale(settings);
-            members = scale * MEMBER_EPISODES;
+            // Most episodes of a large system strike a quiet service, and tell little.
+            members = scale.max(if is_sliced { 2 } else { 1 }) * MEMBER_EPISODES;
             validation = scale * VALIDATION_EPISODES;
         }
         let mut search_max = scale * settings.most_seeds() as usize;

@@ -98,7 +98,7 @@ impl Problem {
         })
     }
 
-    pub(super) fn inputs(&self, seed: Seed) -> Result<Inputs, InputError> {
+    pub(crate) fn inputs(&self, seed: Seed) -> Result<Inputs, InputError> {
         let texts = Texts {
             scenario: self.scenario.to_owned(),
             files: Vec::new(),
