@@ -6,27 +6,24 @@ Each step leaves its result in the folder, and is not repeated.
 from __future__ import annotations
 
 import argparse
-import csv
-import heapq
 import json
 import os
 import subprocess
 from collections.abc import Callable
-from itertools import groupby
 from pathlib import Path
 from typing import Any
 
 import large_systems
+import uniform
 
 #: The share of all requests that the traces stand for: 2,370 and 263 a second.
 SAMPLING, SMALL_SAMPLING = 0.01, 0.09
 #: The search trials of both sides at the small size.
 SMALL_TRIALS = 600
 #: The first seed of the fresh cases, and their number at full and at the small size.
-FRESH, CASES, SMALL_CASES = 9001, 24, 100
+FRESH, CASES, SMALL_CASES = 9001, 48, 100
 #: A case whose error rate rises by more than this is harmed.
 RISE_MAX = 0.03
-WORKERS = 64
 
 
 def measured(file: Path, command: list[str]) -> dict[str, Any]:
@@ -41,19 +38,8 @@ def measured(file: Path, command: list[str]) -> dict[str, Any]:
     return dict(json.loads(file.read_text()))
 
 
-def speedup(batches: Path) -> float:
-    """What the batches allow, if each trial goes to the next free worker."""
-    total = span = 0.0
-    for _, rows in groupby(csv.DictReader(batches.read_text().splitlines()), lambda r: r["batch"]):
-        ends = [0.0] * WORKERS
-        for row in rows:
-            heapq.heapreplace(ends, ends[0] + float(row["cpu_seconds"]))
-        total, span = total + sum(ends), span + max(ends)
-    return total / span
-
-
 def fresh(hms: str, scenario: Path, stack: Path, cases: int) -> tuple[list[float], float]:
-    """The error rate of each fresh case, run whole at full size, and the CPU seconds of one."""
+    """The error rate of each fresh case, run whole, and the CPU seconds of one."""
     folder = stack.with_name(f"{stack.name}-fresh")
     folder.mkdir(exist_ok=True)
     runs = []
@@ -65,7 +51,7 @@ def fresh(hms: str, scenario: Path, stack: Path, cases: int) -> tuple[list[float
 
 
 def row(hms: str, scenario: Path, side: str, flags: list[str], cases: int) -> str:
-    """Searches, and judges the recommendation on fresh cases."""
+    """Searches, and judges the recommendation and the uniform policies on fresh cases."""
     out = scenario.with_name(f"{scenario.stem}-{side}")
     command = [hms, "evolve", str(scenario), "--out", str(out), *flags]
     search = measured(out.with_suffix(".json"), command)
@@ -73,14 +59,19 @@ def row(hms: str, scenario: Path, side: str, flags: list[str], cases: int) -> st
     is_confirmed = search["verdict"].startswith("confirmed")
     after = fresh(hms, scenario, out, cases)[0] if is_confirmed else before
     harmed = sum(new - old > RISE_MAX for old, new in zip(before, after, strict=True))
+    by_hand = {
+        stack.stem: sum(fresh(hms, scenario, stack, cases)[0]) for stack in uniform.grid(scenario)
+    }
+    best = min(by_hand, key=by_hand.__getitem__)
     cells = [
         out.name,
         f"{search['cpu'] / 60:.1f}",
         f"{search['cpu'] / run:.0f}",
         f"{search['memory']:.0f}",
-        f"{speedup(out / 'batches.csv'):.0f}" if side == "fast" else "",
         search["verdict"],
         f"{100 * sum(before) / cases:.2f} → {100 * sum(after) / cases:.2f}",
+        f"{1 - sum(after) / sum(before):.0%}",
+        f"{1 - by_hand[best] / sum(before):.0%} ({best.removeprefix(scenario.stem + '-')})",
         f"{harmed} of {cases}",
     ]
     return f"| {' | '.join(cells)} |"
@@ -90,7 +81,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("traces", type=Path, help="load-25.json.gz of the media service")
     parser.add_argument("folder", type=Path)
-    parser.add_argument("systems", nargs="*", help="default: all")
+    parser.add_argument("systems", nargs="*", help="NAME, or NAME.toml in the folder; default: all")
     parser.add_argument("--hms", default="hms")
     parser.add_argument("--seed", default="21")
     given = parser.parse_args()
@@ -106,7 +97,7 @@ def main() -> None:
         "bottleneck-small": lambda file: large_systems.bottleneck(*source, SMALL_SAMPLING, file),
     }
     given.folder.mkdir(parents=True, exist_ok=True)
-    print("| search | CPU min | full-size runs | MiB | speed-up | verdict | errors, % | harmed |")
+    print("| search | CPU min | whole runs | MiB | verdict | errors, % | gain | by hand | harmed |")
     for name in given.systems or systems:
         scenario = given.folder / f"{name}.toml"
         if not scenario.exists():
@@ -115,7 +106,7 @@ def main() -> None:
         if name.endswith("small"):
             flags, cases = [*flags, "--trials", str(SMALL_TRIALS)], SMALL_CASES
             print(row(given.hms, scenario, "plain", [*flags, "--full-size"], cases), flush=True)
-        print(row(given.hms, scenario, "fast", flags, cases), flush=True)
+        print(row(given.hms, scenario, f"seed-{given.seed}", flags, cases), flush=True)
 
 
 if __name__ == "__main__":
