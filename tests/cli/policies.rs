@@ -20,6 +20,7 @@ fn tiers(bench: &Bench) {
         [[service]]
         name = 'web'
         replicas = 2
+        fixed = ['retries']
         [[service.operation]]
         name = 'buy'
         method = 'POST'
@@ -63,7 +64,7 @@ fn many_services_get_one_line_for_a_policy_which_the_export_writes_for_each_but_
 
     let report = std::fs::read_to_string(bench.path("out/report.md")).unwrap();
     assert!(
-        report.contains("points fewer errors") && report.contains("Of those that remain"),
+        report.contains("Errors fall by") && report.contains("Of those that remain"),
         "{report}"
     );
 
@@ -83,7 +84,8 @@ fn among_many_services_only_the_entry_and_the_busiest_get_exceptions() {
     let genes = plan["genes"].as_array().unwrap();
     let places: Vec<&str> = genes.iter().map(|gene| gene["place"].as_str().unwrap()).collect();
 
-    assert_eq!(places.iter().filter(|place| place.contains('→')).count(), 5, "{places:?}");
+    let exceptions = places.iter().filter(|place| place.contains('→') && !place.contains("reads"));
+    assert_eq!(exceptions.count(), 5, "{places:?}");
     for policy in ["calls between services", "calls of the last level"] {
         assert!(places.contains(&policy), "{places:?}");
     }

@@ -292,6 +292,8 @@ pub struct Paired {
     occasion: Occasion,
     before: Vec<Arc<Impact>>,
     after: Vec<Arc<Impact>>,
+    /// One for each case, with a mean of 1; empty if all count alike.
+    weights: Vec<f64>,
 }
 
 /// The mean change of one figure at one entry.
@@ -345,7 +347,7 @@ impl Paired {
         after: impl IntoIterator<Item = Arc<Impact>>,
     ) -> Paired {
         let (before, after) = before.into_iter().zip(after).unzip();
-        Paired { occasion, before, after }
+        Paired { occasion, before, after, weights: Vec::new() }
     }
 
     /// The same for trials that may have failed. A case is left out if the first has no result, and
@@ -354,7 +356,7 @@ impl Paired {
         occasion: Occasion,
         pairs: impl Iterator<Item = (Option<Arc<Impact>>, Option<Arc<Impact>>)>,
     ) -> Paired {
-        let mut paired = Paired { occasion, before: Vec::new(), after: Vec::new() };
+        let mut paired = Paired::new(occasion, [], []);
         for (before, after) in pairs {
             let Some(before) = before else { continue };
             paired.after.push(after.unwrap_or_else(|| Arc::new(before.with_only_errors())));
@@ -363,25 +365,42 @@ impl Paired {
         paired
     }
 
+    /// Lets each case count by its weight, or all alike if there are none.
+    #[must_use]
+    pub fn weighted(self, weights: Vec<f64>) -> Paired {
+        let usual = weights.iter().sum::<f64>() / weights.len() as f64;
+        Paired { weights: weights.into_iter().map(|weight| weight / usual).collect(), ..self }
+    }
+
+    /// One collapse is harm, however rare its case is.
+    fn weight(&self, figure: Figure, case: usize) -> f64 {
+        self.weights.get(case).copied().filter(|_| figure != Figure::Collapse).unwrap_or(1.0)
+    }
+
+    fn mean(&self, figure: Figure, side: &[Arc<Impact>], entry: usize) -> f64 {
+        let weighted = |case: usize| self.weight(figure, case) * figure.of(&side[case], entry);
+        (0..self.cases()).map(weighted).sum::<f64>() / self.cases().max(1) as f64
+    }
+
     /// The number of cases.
     pub fn cases(&self) -> usize {
         self.before.len()
     }
 
-    /// By how much the second is worse in each case.
+    /// By how much the second is worse in each case, times the weight of the case.
     pub fn rises(&self, figure: Figure, entry: usize) -> Vec<f64> {
-        let pairs = self.before.iter().zip(&self.after);
-        pairs.map(|(before, after)| figure.rise(before, after, entry)).collect()
+        let rise = |case: usize| figure.rise(&self.before[case], &self.after[case], entry);
+        (0..self.cases()).map(|case| self.weight(figure, case) * rise(case)).collect()
     }
 
     /// Their mean.
     pub fn rise(&self, figure: Figure, entry: usize) -> Rise {
-        let before = figure.mean(&self.before, entry);
+        let before = self.mean(figure, &self.before, entry);
         Rise {
             figure,
             entry,
             before,
-            after: figure.mean(&self.after, entry),
+            after: self.mean(figure, &self.after, entry),
             by: self.rises(figure, entry).iter().sum::<f64>() / self.cases().max(1) as f64,
             worse_from: figure.worse_from(self.occasion, before),
             harm_from: figure.harm_from(before, self.cases()),
@@ -440,6 +459,17 @@ mod tests {
             let found = severity(occasion, Figure::Errors, &[failing(before)], &[failing(after)]);
             assert_eq!(found, expected, "{before} → {after}");
         }
+    }
+
+    #[test]
+    fn a_gain_in_a_case_of_little_weight_hides_no_harm_in_a_common_one() {
+        let trial = |rate| Arc::new(Impact { entries: vec![failing(rate)], ..Impact::default() });
+        let paired = Paired::new(Occasion::Fault, [0.3, 0.0].map(trial), [0.0, 0.2].map(trial));
+        assert_eq!(paired.worst(Figure::Errors).severity(), None);
+
+        let rise = paired.weighted(vec![0.2, 1.8]).worst(Figure::Errors);
+        assert!((rise.before - 0.03).abs() + (rise.after - 0.18).abs() < 1e-9, "{rise:?}");
+        assert_eq!(rise.severity(), Some(Severity::Harm));
     }
 
     #[test]

@@ -85,7 +85,7 @@ work = "10us"
 wait = { kind = "exponential", mean = "30ms" }
 "#;
 const HANG: &str = "kind = 'hang'\ntarget = { service = 'store', replica = 0 }";
-const RETRY: &str = "[[override]]\nto = 'store'\ntimeout = '500ms'\nretry.attempts = 2";
+const TIMEOUT: &str = "[[override]]\nto = 'store'\ntimeout = '500ms'";
 
 fn slice(whole: Trial) -> Trial {
     Part::slice(&whole.scenario).apply(whole)
@@ -98,7 +98,7 @@ fn requests_to(outcome: &Outcome, service: usize) -> u64 {
 #[test]
 fn a_slice_has_all_callers_of_the_fault_and_the_error_rate_of_all_users() {
     let scenario = with_fault(SHOP, HANG);
-    for overrides in ["", RETRY] {
+    for overrides in ["", TIMEOUT] {
         let whole = trial(&scenario, overrides).run().unwrap();
         let sliced = slice(trial(&scenario, overrides));
         let thinned = Thinning(4).apply(sliced.clone()).run().unwrap();
@@ -129,9 +129,11 @@ fn the_calls_that_leave_a_slice_keep_their_mean_time_and_their_tail() {
 #[test]
 fn a_surge_a_calm_run_and_a_service_that_fails_by_itself_leave_nothing_out() {
     let failing = SHOP.replace("name = \"index\"", "name = \"index\"\nerrors = 0.01");
-    for scenario in
-        [with_fault(SHOP, "kind = 'surge'\nfactor = 2"), parse(SHOP), with_fault(&failing, HANG)]
-    {
+    for scenario in [
+        with_fault(SHOP, "kind = 'surge'\nfactor = 2\ntarget.load = 'load0'"),
+        parse(SHOP),
+        with_fault(&failing, HANG),
+    ] {
         assert_eq!(Part::slice(&scenario).share(), 1.0);
     }
 }

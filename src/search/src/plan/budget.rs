@@ -11,7 +11,6 @@ use super::SearchPlan;
 use super::method::{Check, Stage};
 use super::seeds::CASES_MIN;
 use super::stated::too_few_held_out;
-use crate::campaign::settings::FAULT_SEEDS;
 
 /// The most candidates that run the validation seeds for a place on the front.
 pub(crate) const POINTS_MAX: usize = 8;
@@ -195,7 +194,8 @@ impl SearchPlan {
                 [REVIEW_TRIALS + REVIEW_TRIALS_PER_SERVICE * services, REVIEW_TEST_TRIALS]
             }
             Check::Stress => {
-                let attack = self.method.attack_faults + AIMED_FAULTS + SUSPECTS * FAULT_SEEDS;
+                let attack =
+                    self.method.attack_faults + AIMED_FAULTS + SUSPECTS * self.seeds.attack();
                 [2 * attack, 2 * STRESS_FINDINGS_MAX * self.seeds.stress]
             }
         };

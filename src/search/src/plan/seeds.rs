@@ -7,15 +7,14 @@
 //! All candidates run the same seeds (common random numbers), so two of them are compared by their
 //! paired differences. The numbers of seeds are chosen by hand, unless a constant says otherwise.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use hms_evolve::noise::seeds::{self, Decision, Role, SeedPlan};
 use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_scenario::model::Scenario;
-use hms_study::outcomes::Importance;
-use hms_study::outcomes::seeds::{POOL, first_seeds, stratified};
+use hms_study::outcomes::seeds::{first_seeds, stratified};
+use hms_study::outcomes::{Importance, Weights};
 
 use super::conditions::Condition;
 use super::method::Shape;
@@ -54,9 +53,6 @@ const CASES_GROWTH_MAX: usize = 4;
 /// The held-out seeds of each other condition after a search on slices. Few are enough,
 /// since one run at full size has as many requests as many small ones.
 const SLICED_OTHERS: usize = 2;
-
-/// The weight of each seed that does not count like any other.
-pub(crate) type Weights = BTreeMap<Seed, f64>;
 
 /// The seeds on which candidates are compared.
 #[derive(Clone, Copy, Debug)]
@@ -254,7 +250,8 @@ impl Seeds {
             return (of_round(self.held_out_max), Weights::new());
         };
 
-        let sample = Importance::new(scenario, earlier).sample(&of_round(POOL), self.held_out_max);
+        let pool = of_round(Importance::pool_for(self.held_out_max));
+        let sample = Importance::new(scenario, earlier).sample(&pool, self.held_out_max);
         (sample.iter().map(|(seed, _)| *seed).collect(), sample.into_iter().collect())
     }
 
@@ -263,9 +260,15 @@ impl Seeds {
         self.episodes.is_none().then(|| Seeds::held_out_of(self.master, self.held_out_min))
     }
 
+    /// How many seeds an attack has. With episodes each is another system, and three would miss harm
+    /// in a third of the systems three times in ten.
+    pub(crate) fn attack(&self) -> usize {
+        if self.episodes.is_some() { 2 * FAULT_SEEDS } else { FAULT_SEEDS }
+    }
+
     /// The seeds on which the stress test screens its faults.
     pub(crate) fn of_attack(&self) -> Vec<Seed> {
-        draw(self.episodes.as_deref(), &SeedPlan::new(self.gate).search, FAULT_SEEDS)
+        draw(self.episodes.as_deref(), &SeedPlan::new(self.gate).search, self.attack())
     }
 
     /// So many seeds on which the stress test judges the faults that it suspects.

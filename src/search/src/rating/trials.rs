@@ -13,7 +13,7 @@ use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
 use hms_study::outcomes::{
-    Allowance, Cases, Figure, Occasion, Paired, Reading, Size, Stopped, Table, ranked,
+    Allowance, Cases, Figure, Occasion, Paired, Reading, Size, Stopped, Table, Weights, ranked,
 };
 use hms_study::trials::Measured;
 
@@ -26,7 +26,6 @@ use crate::goals::objective::Objective;
 use crate::plan::SearchPlan;
 use crate::plan::conditions::Condition;
 use crate::plan::criteria::Criteria;
-use crate::plan::seeds::Weights;
 use crate::rating::fate::{BrokenLimit, Fate};
 use crate::stress::faults::{Faults, LEVELS};
 
@@ -155,8 +154,7 @@ impl<'a> Trials<'a> {
     pub(crate) fn for_verdict_in(&self, phase: usize) -> Result<Self, Stopped> {
         let mut trials = Trials::in_phase(self.plan, self.table, phase)?;
         trials.criteria.objectives.clone_from(&self.criteria.objectives);
-        let size = self.plan.size.with_all_services();
-        Ok(Trials { size, weights: self.weights.clone(), ..trials })
+        Ok(Trials { size: self.plan.size.with_all_services(), ..trials })
     }
 
     /// Goes on with the hazards of another part of the search. Returns its own.
@@ -274,7 +272,8 @@ impl<'a> Trials<'a> {
             (Variant::Condition(_), Some(episode)) => format!("when {}", episode.text),
             (Variant::Condition(condition), None) => condition.phrase().to_owned(),
         };
-        Some(Cases { baseline, seeds, size, occasion: variant.occasion(), condition })
+        let occasion = variant.occasion();
+        Some(Cases { baseline, seeds, weights: Weights::new(), size, occasion, condition })
     }
 
     /// Adds the cases in which the gate has `rejected` a candidate.

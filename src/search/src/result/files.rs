@@ -205,7 +205,7 @@ pub(crate) fn write(
 
     let mut report = markdown(plan, result) + &write_plots(folder, result)?;
     if let Some(study) = &result.study {
-        report += &sections::sections(plan, study, &result.confirmation.seeds);
+        report += &sections::sections(plan, study);
         sections::write(folder, plan, study)?;
     }
     files::replace(&folder.join(REPORT), report.as_bytes())?;

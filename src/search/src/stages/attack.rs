@@ -216,6 +216,10 @@ pub(crate) fn find_weaknesses(
     for is_single in [true, false] {
         let severe = exploration.most_severe().filter(|(_, severity)| *severity > 0.0);
         let severe = severe.filter(|(faults, _)| (faults.len() == 1) == is_single);
+        // The same pair at several services would crowd out all others.
+        let kinds = |faults: &Faults| Vec::from_iter(faults.iter().map(|fault| fault.site.kind));
+        let mut seen = BTreeSet::new();
+        let severe = severe.filter(|(faults, _)| is_single || seen.insert(kinds(faults)));
         suspects.extend(severe.take(SUSPECTS).map(|(faults, _)| faults.clone()));
     }
 
@@ -258,16 +262,18 @@ fn with_late_checks(space: &FaultSpace, counter_cases: &[Fault]) -> Vec<Faults> 
 /// start, and hangs while an entry lacks a replica, as does a host. Answers of the search benchmark
 /// have done harm under each of these pairs.
 fn with_silence(space: &FaultSpace, counter_cases: &[Fault]) -> BTreeSet<Faults> {
-    let entry = hms_trial::entries(space.original.scenario())[0].index();
+    let entries = hms_trial::entries(space.original.scenario());
+    let Some(entry) = entries.first().map(|entry| entry.index()) else { return BTreeSet::new() };
     let full = |kind, at| Fault::full(Site { kind, at });
+    // After a longer silence, the baseline has given up too.
+    let passing = |kind, at| Fault { duration: LEVELS / 2, ..full(kind, at) };
 
     let mut pairs = Vec::new();
     for stall in counter_cases.iter().filter(|fault| fault.site.kind == EpisodeKind::ServiceStall) {
         let at = stall.site.at;
-        let half_stall = Fault { duration: LEVELS / 2, ..Fault::full(stall.site) };
-        pairs.push([half_stall, full(EpisodeKind::SlowStart, at)]);
-        pairs.push([full(EpisodeKind::ServiceHang, at), full(EpisodeKind::Down, entry)]);
-        pairs.push([full(EpisodeKind::HostPause, 0), full(EpisodeKind::Down, entry)]);
+        pairs.push([Fault::full(stall.site), full(EpisodeKind::SlowStart, at)]);
+        pairs.push([passing(EpisodeKind::ServiceHang, at), full(EpisodeKind::Down, entry)]);
+        pairs.push([passing(EpisodeKind::HostPause, 0), full(EpisodeKind::Down, entry)]);
     }
     pairs.retain(|pair| pair.iter().all(|fault| space.sites.contains(&fault.site)));
     pairs.into_iter().map(|[first, second]| with_fault(vec![first], second)).collect()

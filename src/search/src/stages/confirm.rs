@@ -5,8 +5,8 @@
 //! its gain (the winner's curse). The held-out seeds had no part in that choice.
 
 use hms_machine::Seed;
-use hms_study::outcomes::Stopped;
 use hms_study::outcomes::difference::pairs_for_power;
+use hms_study::outcomes::{Stopped, Weights};
 
 use super::evolve::SearchEnd;
 use super::verdict::{Comparison, Confirmation, Finding, Hearing};
@@ -91,10 +91,8 @@ impl Run<'_> {
         let count = self.cases_needed(&self.winner().clone(), &self.scoring_of_gains());
         self.show_verdict(count);
 
-        let round = self.effort.earlier_verdicts;
-        let (all, weights) = plan.seeds.held_out(self.winner(), round, &self.losses_so_far());
+        let (all, weights) = self.held_out(&self.winner().clone())?;
         self.trials.weights = weights;
-        self.held_out.clone_from(&all);
         let count = if self.is_futile(&all[..count])? { plan.seeds.held_out_min } else { count };
         let (seeds, further) = all[..count.max(plan.seeds.held_out_watched)].split_at(count);
         let sample = Sample::new(seeds, &seeds[..plan.seeds.held_out_others]);
@@ -123,18 +121,23 @@ impl Run<'_> {
         Ok(confirmation)
     }
 
-    /// The losses of the baseline and the winner on the search and validation seeds that both have run.
-    fn losses_so_far(&self) -> Vec<(Seed, [f64; 2])> {
-        let all = [&self.plan.seeds.validation[..], self.search.active_seeds()].concat();
-        let seeds = self.trials.seeds_run(self.winner(), &self.trials.seeds_run(BASELINE, &all));
-        let [before, after] = [BASELINE, self.winner()].map(|side| {
-            self.trials.figures(side, (Condition::Scenario, &seeds)).unwrap_or_default()
-        });
+    /// The held-out seeds for a candidate. Their weights follow from cases that every member has run,
+    /// so a later pick of the same candidate gets the same verdict.
+    pub(super) fn held_out(&mut self, changes: &Changes) -> Result<(Vec<Seed>, Weights), Stopped> {
+        let seeds = &self.plan.seeds;
+        let mut earlier = Vec::new();
+        if self.plan.inputs().stated_scenario().episodes.is_some() {
+            let known = [&seeds.validation, seeds.of_members()].concat();
+            let batch = (Condition::Scenario, &known[..]);
+            self.trials.run(std::slice::from_ref(changes), &[batch])?;
 
-        let scoring = &self.search.scoring;
-        let losses =
-            before.iter().zip(&after).map(|(old, new)| [scoring.loss(old), scoring.loss(new)]);
-        seeds.iter().copied().zip(losses).collect()
+            let [before, after] = [BASELINE, changes]
+                .map(|side| self.trials.figures(side, batch).unwrap_or_default());
+            let loss = |figures| self.search.scoring.loss(figures);
+            let losses = before.iter().zip(&after).map(|(old, new)| [loss(old), loss(new)]);
+            earlier.extend(known.iter().copied().zip(losses));
+        }
+        Ok(seeds.held_out(changes, self.effort.earlier_verdicts, &earlier))
     }
 
     /// The sample size of a verdict, by a power analysis of the gains on the validation seeds. A

@@ -46,6 +46,9 @@ impl Run<'_> {
             named.filter_map(|(name, found)| Some((name?, plan.space.apply(&found.changes))));
         let result = self.result.as_mut().expect("the result is made first");
         let verdict = &result.confirmation;
+        let (mut seeds, _) = plan.seeds.held_out((), self.effort.earlier_verdicts, &[]);
+        seeds.truncate(verdict.seeds.len());
+        let outcomes = if seeds == verdict.seeds { &verdict.outcomes[..] } else { &[] };
 
         let candidates = &self.course.candidates;
         let found = Vec::from_iter(candidates.iter().map(|entry| (&entry.tried, &entry.own)));
@@ -61,13 +64,13 @@ impl Run<'_> {
             trials_saved,
             trials_without_racing: trials + plan.scenarios().len() as u64 * skipped,
             trials_known: 0,
-            contenders: contenders(&judge, choices.collect(), &verdict.outcomes, &verdict.seeds)?,
+            contenders: contenders(&judge, choices.collect(), outcomes, &seeds)?,
+            seeds,
             other_scenarios: Vec::new(),
             analysis: None,
         };
 
-        let analyst =
-            Analyst { trials: &judge, study: &study, seeds: &verdict.seeds, show: &|_| {} };
+        let analyst = Analyst { trials: &judge, study: &study, seeds: &study.seeds, show: &|_| {} };
         study.other_scenarios = analyst.try_elsewhere(None)?;
         result.study = Some(study);
         Ok(())
@@ -90,7 +93,7 @@ impl Run<'_> {
         let analyst = Analyst {
             trials: &self.trials.for_verdict_in(self.trials.phase)?,
             study: &study,
-            seeds: &result.confirmation.seeds,
+            seeds: &study.seeds,
             show: &|text| self.show(Phase::Analyzing(text.to_owned())),
         };
         let space = &self.plan.space;

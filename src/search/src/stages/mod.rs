@@ -36,8 +36,6 @@ pub(crate) mod verdict;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use hms_machine::Seed;
-
 use self::answer::{Effort, SearchResult};
 use self::evolve::course::Course;
 use self::evolve::{Search, SearchEnd};
@@ -146,8 +144,6 @@ pub(crate) struct Run<'a> {
     /// The points that a user can pick, the chosen one first.
     pub(crate) front: Vec<Changes>,
     pub(crate) guard: Guard,
-    /// All seeds that the last verdict may use, in their order.
-    held_out: Vec<Seed>,
     confirmation: Option<Confirmation>,
     /// The second answer that adds replicas, if they bring most of the gain.
     with_replicas: Option<(Changes, SecondReplicas)>,
@@ -186,7 +182,6 @@ impl<'a> Run<'a> {
             },
             finalists: Vec::new(),
             front: Vec::new(),
-            held_out: Vec::new(),
             confirmation: None,
             with_replicas: None,
             result: None,

@@ -113,7 +113,8 @@ impl Run<'_> {
     ) -> Result<Option<SecondReplicas>, SearchError> {
         let plan = self.plan;
         let count = self.cases_needed(changes, scoring);
-        let seeds = self.held_out[..count].to_vec();
+        let (mut seeds, weights) = self.held_out(changes)?;
+        seeds.truncate(count);
         let sample = Sample::new(&seeds, &seeds[..plan.seeds.held_out_others]);
         self.trials.at(plan.size.with_all_services(), |trials| {
             trials.run(std::slice::from_ref(changes), &sample.batches())
@@ -123,7 +124,7 @@ impl Run<'_> {
             criteria: &scoring.criteria,
             conditions: &plan.conditions[plan.last_phase()],
             sample,
-            weights: &self.trials.weights,
+            weights: &weights,
             size: plan.size.with_all_services(),
         };
         let stack = plan.space.apply(changes);

@@ -9,7 +9,7 @@ use hms_machine::Seed;
 use hms_stack::Configuration;
 use hms_study::noticed::Noticed;
 use hms_study::outcomes::difference::{Question, answer};
-use hms_study::outcomes::{Cases, Judged, Setback, Size, Table};
+use hms_study::outcomes::{Cases, Judged, Setback, Size, Table, Weights};
 use serde::{Deserialize, Serialize};
 
 use super::answer::family::{Family, error_rates};
@@ -20,7 +20,7 @@ use crate::goals::objective::Objective;
 use crate::plan::SearchError;
 use crate::plan::conditions::{Condition, Conditions};
 use crate::plan::criteria::Criteria;
-use crate::plan::seeds::{Sample, Weights};
+use crate::plan::seeds::Sample;
 
 /// The most seeds that each other condition gets while its result is inconclusive.
 const OTHER_SEEDS_MAX: usize = 18;
@@ -256,6 +256,10 @@ impl Hearing<'_> {
                 let cases = Cases {
                     baseline: baseline.clone(),
                     seeds: held_out[..most_seeds].to_vec(),
+                    weights: match condition {
+                        Condition::Scenario => self.weights.clone(),
+                        _ => Weights::new(),
+                    },
                     size: self.size,
                     occasion: condition.occasion(),
                     condition: format!("{}{place}", condition.phrase()),

@@ -1,5 +1,6 @@
 //! Some cases of one kind, on which a configuration is compared with the baseline.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use hms_inputs::Inputs;
@@ -19,6 +20,9 @@ use super::table::{Stopped, Table};
 /// While an answer is open, the number of cases grows by this factor.
 const GROWTH: usize = 3;
 
+/// The weight of each seed that does not count like any other.
+pub type Weights = BTreeMap<Seed, f64>;
+
 /// Cases of one kind.
 #[derive(Clone, Debug)]
 pub struct Cases {
@@ -26,6 +30,8 @@ pub struct Cases {
     pub baseline: Inputs,
     /// In the order in which they are run.
     pub seeds: Vec<Seed>,
+    /// How much they count in a mean.
+    pub weights: Weights,
     /// How much of each is simulated.
     pub size: Size,
     /// What goes on in them.
@@ -110,10 +116,11 @@ impl Judged {
 
     /// The `count` cases in which a figure rises most, and its mean rise in them.
     pub fn worst_cases(&self, rise: &Rise, count: usize) -> (Cases, f64) {
-        let all = self.cases.seeds.iter().zip(self.paired.rises(rise.figure, rise.entry));
+        let alike = self.paired.clone().weighted(Vec::new());
+        let all = self.cases.seeds.iter().zip(alike.rises(rise.figure, rise.entry));
         let (seeds, rises): (Vec<Seed>, Vec<f64>) =
             ranked(all, |(_, by)| *by).into_iter().take(count).unzip();
-        (Cases { seeds, ..self.cases.clone() }, average(rises.iter()))
+        (Cases { seeds, weights: Weights::new(), ..self.cases.clone() }, average(rises.iter()))
     }
 }
 
@@ -130,7 +137,9 @@ impl Cases {
         let paired = Paired::of_trials(self.occasion, impacts(0).zip(impacts(1)));
 
         let seeds = self.seeds.iter().zip(&rows[0]).filter(|(_, baseline)| baseline.is_ok());
-        let seeds = seeds.map(|(seed, _)| *seed).collect();
+        let seeds: Vec<Seed> = seeds.map(|(seed, _)| *seed).collect();
+        let weights = seeds.iter().filter_map(|seed| self.weights.get(seed)).copied();
+        let paired = paired.weighted(weights.collect());
         Ok(Judged { cases: Cases { seeds, ..self.clone() }, paired, rises: Vec::new() })
     }
 

@@ -20,7 +20,7 @@ use super::ranked;
 use super::reach::Touch;
 use super::sample::repeats_writes;
 use super::sites::{self, Choice, SERVICE_STALL};
-use super::size::{Extent, Size};
+use super::size::Size;
 
 // The numbers of cases and sites are chosen by hand. More of them find rarer harm and take longer;
 // the contract above holds for any choice. `tests/cli/review.rs` has harm that must be found.
@@ -207,12 +207,12 @@ impl<'g, 'a> Examination<'g, 'a> {
     }
 
     /// One collapse or duplicate write is harm, and new cases may not show it again. So the cases in
-    /// which a part has one run on all services, until these have it too.
+    /// which a screening has one run again at the size of the judgement, until these have it too.
     fn repeat_harm_of_parts(&mut self) -> Result<(), GridError> {
         for figure in [Figure::Collapse, Figure::DuplicateWrites] {
             for site in self.sites() {
-                if self.grid.is_on_part(site) && self.has_plain_harm(site, figure) {
-                    self.grid.leave_part(&self.sides, site)?;
+                if !self.grid.is_judged(site) && self.has_plain_harm(site, figure) {
+                    self.grid.repeat_at(self.grid.judging(site), &self.sides, site)?;
                     if self.has_plain_harm(site, figure) {
                         break;
                     }
@@ -232,11 +232,7 @@ impl<'g, 'a> Examination<'g, 'a> {
     /// single one can be below the threshold for *worse*, and only few suspicions are tested.
     fn harm_below_threshold(&self) -> Vec<(Suspicion, Test)> {
         let mut found = Vec::new();
-        let is_judged = |site: &usize| {
-            [self.grid.judging(*site), Size::Real(Extent::All)]
-                .contains(&self.grid.sites[*site].size)
-        };
-        for site in self.sites().into_iter().filter(is_judged) {
+        for site in self.sites().into_iter().filter(|site| self.grid.is_judged(*site)) {
             for figure in [Figure::Collapse, Figure::DuplicateWrites] {
                 let (suspicion, _) = self.weigh(self.sides, site, figure);
                 let rise = self.rise(self.sides, suspicion);
@@ -507,6 +503,42 @@ mod tests {
             for (Suspicion { site, .. }, _) in found {
                 assert_eq!(examination.grid.sites[site].size, Size::Whole);
             }
+        });
+    }
+
+    #[test]
+    fn a_duplicate_write_in_a_thinned_case_is_repeated_at_the_real_rate() {
+        let scenario = "version = 1
+            run = { duration = '31s', warmup = '1s', running = true }
+            cluster.nodes = 3
+            episodes.gray = 1
+            load = [{ service = 'web', arrivals = '3000/s' }]
+            [[service]]
+            name = 'web'
+            replicas = 2
+            call = [{ service = 'pay', chance = 0.05 }]
+            [[service]]
+            name = 'pay'
+            replicas = 2
+            operation = [{ name = 'charge', idempotent = false }]";
+        let inputs = ["", "[[override]]\nto = 'pay'\nretry.errors = true"].map(|settings| {
+            let stack = format!("version = 1\nextends = 'istio'\n{settings}");
+            let texts = Texts { scenario: scenario.to_owned(), files: Vec::new(), stack };
+            Inputs::from_texts(texts, Seed(1), Detail::Changes).unwrap()
+        });
+
+        examine_inputs(inputs, |mut examination| {
+            let gray = Fault::Episode(EpisodeKind::Gray);
+            let site = examination.grid.position(gray, Some("pay")).unwrap();
+            examination.grid.run(&examination.sides, [(site, 2)]).unwrap();
+            assert!(matches!(examination.grid.sites[site].size, Size::Thinned(_)));
+            let seed = examination.grid.seed(site, 0);
+
+            examination.first_cases = vec![(site, 2)];
+            examination.repeat_harm_of_parts().unwrap();
+            assert_eq!(examination.grid.seed(site, 0), seed);
+            let [(found, test)] = examination.harm_below_threshold()[..] else { panic!() };
+            assert_eq!((found.figure, test), (Figure::DuplicateWrites, Test::Significant));
         });
     }
 

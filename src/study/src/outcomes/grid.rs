@@ -15,7 +15,7 @@ use hms_scenario::model::{Episode, EpisodeKind, Episodes, Scenario};
 use hms_trial::judgement::{Impact, Occasion, Paired};
 use serde::{Serialize, Serializer};
 
-use super::cases::Cases;
+use super::cases::{Cases, Weights};
 use super::reach::Reach;
 use super::reading::{LONG_RUN, Reading};
 use super::sites::OVERLOAD;
@@ -196,7 +196,7 @@ pub struct Grid<'a> {
     /// The size at which a site begins.
     pub(super) screening: Size,
     /// Whether a site is judged on the services with which it was screened, and not whole.
-    judges_parts: bool,
+    pub(super) judges_parts: bool,
     sides: Vec<Inputs>,
     /// The model with each list of values set. Sides that change only the stack share these.
     models: BTreeMap<Sets, Inputs>,
@@ -340,6 +340,11 @@ impl<'a> Grid<'a> {
     /// The size at which a site is judged. It has the real rate.
     pub(super) fn judging(&self, position: usize) -> Size {
         if self.judges_parts { self.sites[position].size.at_real_rate() } else { Size::Whole }
+    }
+
+    /// Whether the cases of a site are more than a screening.
+    pub(super) fn is_judged(&self, position: usize) -> bool {
+        [self.judging(position), Size::Real(Extent::All)].contains(&self.sites[position].size)
     }
 
     /// Adds a version of the whole model.
@@ -578,6 +583,7 @@ impl<'a> Grid<'a> {
         Ok(Cases {
             baseline,
             seeds: site.seeds[..count].to_vec(),
+            weights: Weights::new(),
             size: site.size,
             occasion: site.occasion,
             condition: site.condition(),
@@ -594,9 +600,18 @@ impl<'a> Grid<'a> {
         if !self.is_on_part(position) {
             return Ok(());
         }
+        self.repeat_at(self.screening, sides, position)
+    }
 
+    /// Runs the cases of a site again at another size.
+    pub(super) fn repeat_at(
+        &mut self,
+        size: Size,
+        sides: &[Side],
+        position: usize,
+    ) -> Result<(), GridError> {
         let cases = self.readings(sides[0], position).len();
-        self.sites[position].size = self.screening;
+        self.sites[position].size = size;
         self.readings.retain(|(_, site), _| *site != position);
         self.run(sides, [(position, cases)])
     }

@@ -13,10 +13,18 @@ use hms_machine::sort::SharedSort;
 use hms_machine::statistics::average;
 use hms_scenario::model::{Episode, EpisodeKind, Scenario};
 
+use super::cases::Weights;
+use super::seeds::POOL;
+
 /// The share of a sample that is drawn evenly, so that no weight is above 2 (defensive importance
 /// sampling; Hesterberg, Technometrics 37, 1995). A kind in which the earlier cases showed nothing may
 /// still hold a loss, or harm.
 const EVEN_SHARE: f64 = 0.5;
+/// A case is drawn at most so many times as often as an even sample would draw it.
+const FACTOR_MAX: f64 = 8.0;
+const FACTOR_STEPS: f64 = 64.0;
+/// With so many seeds for each case, the picks lie too far apart to meet the same seed twice.
+const POOL_PER_CASE: usize = (2.0 * FACTOR_MAX / EVEN_SHARE) as usize;
 
 /// How much the cases of each service and kind of episode tell about a gain.
 #[derive(Clone, Debug)]
@@ -59,24 +67,33 @@ impl<'a> Importance<'a> {
         episode.service.map_or(1.0, |service| self.traffic[service.index()])
     }
 
-    /// Picks `count` of a `pool` of seeds, which has to be several times as large. Each comes with its
-    /// weight, whose mean is about 1.
+    /// How many seeds a sample of `count` is picked from.
+    pub fn pool_for(count: usize) -> usize {
+        POOL.max(POOL_PER_CASE * count)
+    }
+
+    /// Picks `count` of a [`pool`](Importance::pool_for) of seeds. Each comes with its weight, whose
+    /// mean is about 1.
     pub fn sample(&self, pool: &[Seed], count: usize) -> Vec<(Seed, f64)> {
         let usual_spread = average(self.spread.values());
         let mut cases = Vec::new();
         for &seed in pool {
             let episode = self.scenario.episode(seed).expect("the scenario has episodes");
             let spread = self.spread.get(&episode.kind).copied().unwrap_or(usual_spread);
-            cases.push((episode.kind, spread * self.traffic_of(&episode), seed));
+            let traffic = self.traffic_of(&episode);
+            cases.push(((episode.kind, traffic), spread * traffic, seed));
         }
-        cases.shared_sort_by(|first, second| {
+        cases.shared_sort_by(|(first, ..), (second, ..)| {
             first.0.cmp(&second.0).then(first.1.total_cmp(&second.1))
         });
 
         // How much more often than its rate says each case is drawn, and the sums of these factors.
         let usual = average(cases.iter().map(|(_, score, _)| score));
         let factor = |score: f64| {
-            if usual > 0.0 { EVEN_SHARE + (1.0 - EVEN_SHARE) * score / usual } else { 1.0 }
+            let relative = if usual > 0.0 { score / usual } else { 1.0 };
+            let factor = FACTOR_MAX.min(EVEN_SHARE + (1.0 - EVEN_SHARE) * relative);
+            // In steps, it does not depend on the unit of the losses even in its last digit.
+            (FACTOR_STEPS * factor).round() / FACTOR_STEPS
         };
         let mut total = 0.0;
         let mut ends = Vec::new();
@@ -87,19 +104,24 @@ impl<'a> Importance<'a> {
 
         // Van der Corput's sequence fills the line evenly, so it stratifies by kind and by traffic.
         let shift = unit(pool[0].derive("outcomes/importance", 0).0);
-        let mut is_taken = vec![false; cases.len()];
         let pick = |number: u64| {
             let place = (shift + unit(number.reverse_bits())).fract() * total;
-            let first = ends.partition_point(|end| *end <= place);
-            let mut in_turn = (first..cases.len()).chain(0..first);
-            let position = in_turn.find(|at| !is_taken[*at]).expect("the pool is large enough");
-            is_taken[position] = true;
-
-            let (_, score, seed) = cases[position];
-            (seed, factor(score).recip())
+            let (_, score, seed) = cases[ends.partition_point(|end| *end < place)];
+            (seed, total / cases.len() as f64 / factor(score))
         };
         (0..count as u64).map(pick).collect()
     }
+}
+
+/// About half of some weighted seeds, among which each kind of case has its true share. Seeds without
+/// a weight all stay.
+pub fn even_part(seeds: &[Seed], weights: &Weights) -> Vec<Seed> {
+    let most = weights.values().copied().fold(0.0, f64::max);
+    let is_kept = |seed: &Seed| {
+        let chance = weights.get(seed).map_or(1.0, |weight| weight / most);
+        unit(seed.derive("outcomes/even", 0).0) < chance
+    };
+    seeds.iter().copied().filter(is_kept).collect()
 }
 
 /// The bits of a number as a fraction from 0 to 1.
@@ -163,5 +185,26 @@ mod tests {
             assert!((mean / 0.052 - 1.0).abs() < 0.15, "{even}, {guided}, {misled}");
         }
         assert!(guided_spread < 0.6 * even_spread, "{guided_spread} against {even_spread}");
+    }
+
+    #[test]
+    fn a_large_sample_has_no_seed_twice_and_its_even_part_has_the_true_shares() {
+        let scenario = shop();
+        let earlier: Vec<_> =
+            (0..60).map(|seed| (Seed(seed), [loss(&scenario, Seed(seed)), 0.0])).collect();
+        let pool: Vec<Seed> = (100..).take(Importance::pool_for(1_200)).map(Seed).collect();
+        let weights = Weights::from_iter(Importance::new(&scenario, &earlier).sample(&pool, 1_200));
+        assert_eq!(weights.len(), 1_200);
+
+        let weighted =
+            average(weights.iter().map(|(seed, weight)| weight * loss(&scenario, *seed)));
+        assert!((weighted / 0.052 - 1.0).abs() < 0.05, "{weighted}");
+
+        let seeds: Vec<Seed> = weights.keys().copied().collect();
+        let hangs = |seeds: &[Seed]| {
+            average(seeds.iter().map(|seed| f64::from(loss(&scenario, *seed) > 0.0)))
+        };
+        let [drawn, even] = [hangs(&seeds), hangs(&even_part(&seeds, &weights))];
+        assert!(drawn > 0.5 && (even - 0.25).abs() < 0.05, "{drawn}, {even}");
     }
 }

@@ -35,12 +35,12 @@ mod sites;
 mod size;
 mod table;
 
-pub use cases::{Cases, Judged, Setback};
+pub use cases::{Cases, Judged, Setback, Weights};
 pub use examination::{Examination, Suspicion, Test};
 pub use grid::{Fault, Grid, GridError, Side, Site, note_on_missing_episodes};
 pub use hms_trial::judgement::{Figure, Impact, Occasion, Paired, Rise, Severity};
 pub use hms_trial::ranked;
-pub use importance::Importance;
+pub use importance::{Importance, even_part};
 pub use reach::{Reach, Touch};
 pub use reactions::Reactions;
 pub use reading::{FALLBACK_PRICE, Reading};

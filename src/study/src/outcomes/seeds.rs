@@ -10,7 +10,7 @@ use hms_scenario::model::Scenario;
 use super::grid::key_of;
 
 /// The seeds from which episodes are picked: several times as many as a search needs.
-pub const POOL: usize = 2_048;
+pub(super) const POOL: usize = 2_048;
 
 /// The first `count` of some seeds.
 pub fn first_seeds<R: Role>(seeds: &Seeds<R>, count: usize) -> Vec<Seed> {

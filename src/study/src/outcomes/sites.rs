@@ -29,6 +29,8 @@ use super::size::{Extent, Size};
 const CASES_WHOLE: usize = 10;
 const CASES_NEAR: usize = 6;
 const CASES_FAR: usize = 2;
+/// Those of the whole system in the gate of a large one, whose verdict runs more of them.
+const CASES_WHOLE_LARGE: usize = 4;
 /// With more changed services than this, they get no more cases than others, and the closer looks
 /// decide.
 const SERVICES_FEW: usize = 3;
@@ -39,9 +41,9 @@ const OTHER_SERVICES_MAX: usize = 10;
 /// A fault is screened on its cone if that has at most this share of the services. A larger one
 /// saves too little to be worth what it leaves out.
 const CONE_SHARE_MAX: f64 = 0.7;
-const NOTE_ON_CONES: &str = "A fault was first tried on only the services that it can reach, and \
-                             on all if the change looked worse there. The error rates of a first \
-                             try lack the errors of the other services.";
+const NOTE_ON_PARTS: &str = "A fault was first tried on only the services that it can reach. The \
+                             error rates of a first try lack the errors of the other services.";
+const NOTE_ON_WHOLE: &str = "It was tried on all if the change looked worse there.";
 /// Only the longer stalls punish a timeout or a limit, so two cases would often miss that. So many
 /// services get as many stalls as the whole system gets cases.
 const STALLING_MAX: usize = 4;
@@ -142,7 +144,7 @@ impl<'g, 'a> Chooser<'g, 'a> {
         let has_stalls = self.touches.iter().any(is_punished_by_stalls);
         stalling.truncate(if has_stalls { STALLING_MAX } else { 0 });
 
-        let is_large = self.grid.is_large();
+        let judges_parts = self.grid.judges_parts;
         for (position, site) in self.grid.sites.iter_mut().enumerate() {
             // Only an added site picks the cases in which both sides meet the same overload.
             if site.fault == OVERLOAD {
@@ -152,7 +154,7 @@ impl<'g, 'a> Chooser<'g, 'a> {
             let is_touched = touches_at(self.touches, site).next().is_some();
             site.is_long = is_long(self.touches, site);
             let cases = match &site.service {
-                None if is_large && site.size.at_real_rate() == site.size => CASES_FAR,
+                None if judges_parts => CASES_WHOLE_LARGE,
                 None => CASES_WHOLE,
                 Some(name) if site.fault == SERVICE_STALL && stalling.contains(&name) => {
                     CASES_WHOLE
@@ -307,16 +309,17 @@ impl<'g, 'a> Chooser<'g, 'a> {
         if !self.changed.is_empty()
             && screen_on_parts(self.grid, sites, &self.sides, self.touches, &self.changed)
         {
-            let sample = self.choice.note_on_sample.take().into_iter();
-            self.choice.note_on_sample =
-                Some(Vec::from_iter(sample.chain([NOTE_ON_CONES.to_owned()])).join(" "));
+            let sample = self.choice.note_on_sample.as_deref();
+            let whole = (!self.grid.judges_parts).then_some(NOTE_ON_WHOLE);
+            let notes = [sample, Some(NOTE_ON_PARTS), whole].into_iter().flatten();
+            self.choice.note_on_sample = Some(Vec::from_iter(notes).join(" "));
         }
     }
 
     fn add(&mut self, site: Site) {
         let cases = match (site.fault, site.length) {
             (Fault::Episode(EpisodeKind::BrokenRoute), None) => CASES_BROKEN_ROUTE,
-            (OVERLOAD, None) if !self.grid.is_large() => CASES_OVERLOAD,
+            (OVERLOAD, None) if !self.grid.judges_parts => CASES_OVERLOAD,
             _ => CASES_ADDED,
         };
         self.choice.first_cases.push((self.grid.add(site), cases));

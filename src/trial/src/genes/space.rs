@@ -236,7 +236,7 @@ impl Space {
                     );
                 }
             }
-            groups.extend(of_policies.iter().map(|(_, group)| group.clone()));
+            groups.splice(..0, of_policies.iter().rev().map(|(_, group)| group.clone()));
             if scope == Scope::ALL_CALLS && self.scenario.episodes.is_some() {
                 groups = self.split_unlike_callees(groups, &present);
             }

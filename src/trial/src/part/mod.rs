@@ -33,14 +33,6 @@ impl Part {
     /// The slice for the faults of a case. It has all entries, so that its error rate is that of all
     /// users. A case without a fault, or with one of hosts or loads, keeps all services.
     pub fn slice(case: &Scenario) -> Part {
-        let service_of = |fault: &Fault| match fault.target {
-            // A drain strikes all services of a host.
-            _ if fault.kind == FaultKind::Drain => None,
-            Target::Service(id) | Target::Replica(id, _) | Target::RandomReplica(id) => {
-                Some(id.index())
-            }
-            _ => None,
-        };
         let faulty: Option<Vec<usize>> = case.faults.iter().map(service_of).collect();
         let is_poisoned = case.loads.iter().any(|load| !load.poison.is_zero());
         let Some(mut roots) =
@@ -50,6 +42,7 @@ impl Part {
         };
 
         roots.extend(case.loads.iter().map(|load| load.service.index()));
+        roots.extend(hidden_writers(case));
         roots.extend((0..case.services.len()).filter(|at| varies_by_itself(&case.services[*at])));
         Part { is_inside: reachable(&Links::of(case).callers, roots) }
     }
@@ -110,6 +103,30 @@ impl Part {
         }
         Trial { scenario: Arc::new(scenario), ..trial }
     }
+}
+
+/// The position of the one service that a fault strikes.
+fn service_of(fault: &Fault) -> Option<usize> {
+    match fault.target {
+        // A drain strikes all services of a host.
+        _ if fault.kind == FaultKind::Drain => None,
+        Target::Service(id) | Target::Replica(id, _) | Target::RandomReplica(id) => {
+            Some(id.index())
+        }
+        _ => None,
+    }
+}
+
+/// The services that write for an operation that may be retried. A retry above them executes the
+/// write twice, wherever the fault is.
+fn hidden_writers(case: &Scenario) -> impl Iterator<Item = usize> {
+    let operations = case.services.iter().flat_map(|service| &service.operations);
+    let calls = operations.filter(|caller| caller.idempotent).flat_map(|caller| &caller.calls);
+    let writes = calls.filter(|call| {
+        let callee = &case.services[call.service.index()].operations[call.operation];
+        !call.policy.idempotent || !callee.idempotent
+    });
+    writes.map(|call| call.service.index())
 }
 
 /// Whether a service fails, or changes its pace, without a fault. A wait cannot stand for that.

@@ -2,7 +2,7 @@
 //!
 //! No time changes, so timeouts, probes and faults keep their order, and requests that hang fill the
 //! workers as soon as at the real rate. But counts of errors take longer to reach, and a service
-//! with few workers keeps more than its share, which hides some overload.
+//! with few workers and no fault keeps more than its share, which hides some overload.
 
 use std::sync::Arc;
 
@@ -11,6 +11,7 @@ use hms_scenario::model::{Arrivals, FaultKind, Scenario, Service, mean_queueing}
 use hms_stack::overrides::Overrides;
 use hms_stack::{Configuration, Value, document};
 
+use super::service_of;
 use crate::{Trial, cost, effective_stack};
 
 // These limits are chosen by hand: looser ones save more time and distort more.
@@ -81,8 +82,11 @@ impl Thinning {
             return trial;
         }
         let mut scenario = Arc::unwrap_or_clone(trial.scenario);
-        for (busy, service) in cost::busy_workers(&scenario).into_iter().zip(&mut scenario.services)
-        {
+        let faulty: Vec<usize> = scenario.faults.iter().filter_map(service_of).collect();
+        for (at, busy) in cost::busy_workers(&scenario).into_iter().enumerate() {
+            let service = &mut scenario.services[at];
+            // Spare workers would take up what a fault causes.
+            let busy = if faulty.contains(&at) { 0.0 } else { busy };
             self.thin_service(service, busy / f64::from(service.stated_replicas()));
         }
         for load in &mut scenario.loads {
@@ -110,7 +114,7 @@ impl Thinning {
         count.div_ceil(self.0)
     }
 
-    /// `busy` is the mean number of busy workers in one replica.
+    /// `busy` is the mean number of busy workers in one replica, which should not queue much more.
     fn thin_service(self, service: &mut Service, busy: f64) {
         let queueing_max = mean_queueing(service.workers, busy) + QUEUEING_ADDED_MAX;
         let is_enough =

@@ -14,7 +14,7 @@ use hms_scenario::model::Scenario;
 use hms_search::BEST;
 use hms_study::cache::Cache;
 use hms_study::campaign::{End, StoredCampaign, StoredConfiguration, SweepError, read_stored};
-use hms_study::outcomes::{Cases, Occasion, Setback, Size, Table};
+use hms_study::outcomes::{Cases, Occasion, Setback, Size, Table, Weights};
 use hms_study::presets::Preset;
 use hms_study::trials::{Measured, Step};
 use hms_trial::{DEFINITIONS, Objective};
@@ -350,6 +350,7 @@ pub fn measure(
     let cases = Cases {
         baseline: rows[0].clone(),
         seeds: seeds.to_vec(),
+        weights: Weights::new(),
         size: Size::Whole,
         occasion: if is_calm { Occasion::Calm } else { Occasion::Fault },
         condition: format!("in {scenario}"),

@@ -71,8 +71,8 @@ pub(super) fn table(head: Vec<String>, rows: impl Iterator<Item = Vec<String>>) 
 }
 
 /// The sections that follow those of every search.
-pub(crate) fn sections(plan: &SearchPlan, study: &Study, seeds: &[Seed]) -> String {
-    let mut report = Report { plan, study, seeds, text: "\n".to_owned() };
+pub(crate) fn sections(plan: &SearchPlan, study: &Study) -> String {
+    let mut report = Report { plan, study, seeds: &study.seeds, text: "\n".to_owned() };
     report.verdict();
     if let Some(analysis) = &study.analysis {
         report.limits(analysis);

@@ -1,8 +1,8 @@
 //! Compares the winners of a search with its baseline, the default and the presets, on seeds that
 //! nothing in the search has seen.
 //!
-//! The winner's comparison with the baseline is the verdict of the search. The others use its test
-//! and seeds, and their p-values are corrected for the number of all comparisons (Holm 1979).
+//! Without episodes, the winner's comparison with the baseline is the verdict of the search. The others
+//! use its test, and their p-values are corrected for the number of all comparisons (Holm 1979).
 
 use hms_evolve::proof::bootstrap::Interval;
 use hms_evolve::run::Evaluation;
@@ -86,7 +86,8 @@ impl Comparison {
     }
 }
 
-/// Runs the `choices` and the other contenders. `outcomes` is the verdict on the first choice.
+/// Runs the `choices` and the other contenders. `outcomes` is the verdict on the first choice, if
+/// that has run the same seeds.
 pub(crate) fn contenders(
     trials: &Trials<'_>,
     choices: Vec<(String, Configuration)>,
@@ -133,7 +134,9 @@ pub(crate) fn contenders(
             pairs,
         });
     for rival in (0..count).flat_map(|_| 0..all.len() - count).collect::<Vec<_>>() {
-        all[count + rival].challenges.push(comparisons.by_ref().take(outcomes.len()).collect());
+        all[count + rival]
+            .challenges
+            .push(comparisons.by_ref().take(goals.targets.len()).collect());
     }
     for baseline in all.iter_mut().filter(|found| found.role == Role::Baseline) {
         for (comparison, verdict) in baseline.challenges[0].iter_mut().zip(outcomes) {

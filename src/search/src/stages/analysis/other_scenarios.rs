@@ -4,7 +4,7 @@
 use hms_machine::statistics::mean;
 use hms_stack::Configuration;
 use hms_study::objectives::place;
-use hms_study::outcomes::{Cases, Occasion, Setback, Stopped};
+use hms_study::outcomes::{Cases, Occasion, Setback, Stopped, Weights};
 use hms_trial::ObjectiveKind;
 
 use super::{Analysis, Analyst};
@@ -94,6 +94,7 @@ impl Analyst<'_> {
                 let cases = Cases {
                     baseline: scenario.inputs,
                     seeds: self.first_seeds(SEEDS).to_vec(),
+                    weights: Weights::new(),
                     size: plan.size.at_real_rate(),
                     occasion: if *way == Alteration::Calm {
                         Occasion::Calm

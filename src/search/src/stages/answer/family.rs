@@ -123,7 +123,7 @@ impl Family {
         }
         let rise = |case: &HarmedCase| case.optimized - case.baseline;
         harmed.shared_sort_by(|first, second| rise(second).total_cmp(&rise(first)));
-        let range = range(&pairs, rng);
+        let range = range(sides, rng);
         let by_fault = by_fault(scenario, seeds, sides);
         let swapped: Vec<_> = pairs.iter().map(|(before, after)| (*after, *before)).collect();
         let fall = Question::rise(&swapped).alone().interval;
@@ -131,11 +131,11 @@ impl Family {
     }
 
     /// The fall of the errors in points, and the faults that hold most of the others. `None` without
-    /// episodes.
+    /// episodes, or unless the fall is beyond chance.
     pub fn rest_text(&self) -> Option<String> {
-        let Interval { estimate, low, high } = self.fall.filter(|fall| fall.estimate > 0.0)?;
+        let Interval { estimate, low, high } = self.fall.filter(|fall| fall.low > 0.0)?;
         let [fall, low, high] = [estimate, low, high].map(|share| compact(100.0 * share));
-        let mut text = format!("That is {fall} points fewer errors (95 % CI {low} to {high}).");
+        let mut text = format!("Errors fall by {fall} points (95 % CI {low} to {high}).");
 
         let largest = ranked(self.by_fault.iter(), |kind| kind.share_of_rest);
         let least = largest.first()?.share_of_rest.min(REST_NAMED);
@@ -189,10 +189,22 @@ pub(crate) fn gain(pairs: &[(f64, f64)]) -> Option<f64> {
     (before > 0.0).then(|| 1.0 - pairs.iter().map(|(_, after)| after).sum::<f64>() / before)
 }
 
-fn range(pairs: &[(f64, f64)], rng: &mut Rng) -> Option<[f64; 2]> {
+/// A case is drawn as often as its weight says, so that each sample is one of usual cases.
+fn range([before, after]: [&[Figures]; 2], rng: &mut Rng) -> Option<[f64; 2]> {
+    let mut total = 0.0;
+    let ends = Vec::from_iter(before.iter().map(|figures| {
+        total += figures.weight();
+        total
+    }));
+    let mut draw = || {
+        let place = total * rng.uniform();
+        let case = ends.partition_point(|end| *end < place);
+        (before[case].error_rate, after[case].error_rate)
+    };
+
     let mut gains = Vec::new();
     for _ in 0..SAMPLES {
-        let sample = Vec::from_iter((0..CASES_PER_SAMPLE).map(|_| pairs[rng.below(pairs.len())]));
+        let sample = Vec::from_iter((0..CASES_PER_SAMPLE).map(|_| draw()));
         gains.extend(gain(&sample));
     }
     gains.sort_by(f64::total_cmp);
@@ -237,7 +249,12 @@ mod tests {
 
     #[test]
     fn the_range_of_the_gain_is_as_wide_as_the_cases_differ() {
-        let range = |pairs: &[(f64, f64)]| range(pairs, &mut Rng::new(Seed(1), 0));
+        let range = |pairs: &[(f64, f64)]| {
+            let with = |error_rate| Figures { error_rate, ..Figures::default() };
+            let (before, after): (Vec<_>, Vec<_>) =
+                pairs.iter().map(|(before, after)| (with(*before), with(*after))).unzip();
+            range([&before, &after], &mut Rng::new(Seed(1), 0))
+        };
         assert_eq!(range(&[(0.5, 0.25), (0.25, 0.125)]), Some([0.5, 0.5]));
         // Of ten coins, three to seven show heads in 89 % of the throws, four to six in 66 %.
         let [low, high] = range(&[(0.5, 0.0), (0.5, 0.5)]).expect("requests fail");

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use hms_machine::Seed;
+
 use crate::goals::Goals;
 use crate::stages::analysis::contenders::{Contender, Role};
 use crate::stages::analysis::{Analysis, Baseline, OtherScenario};
@@ -30,6 +32,9 @@ pub struct Study {
     pub trials_without_racing: u64,
     /// Trials that came from the cache.
     pub trials_known: u64,
+    /// The held-out seeds of the contenders. They all count alike, so with episodes they are others
+    /// than the verdict's.
+    pub seeds: Vec<Seed>,
     /// In the order of their roles, the winner first.
     pub contenders: Vec<Contender>,
     /// The choices, and the results of reference methods, in each scenario's other conditions.

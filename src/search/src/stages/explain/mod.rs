@@ -10,7 +10,7 @@ use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
 use hms_scenario::model::Arrivals;
 use hms_settings::System;
-use hms_study::outcomes::Stopped;
+use hms_study::outcomes::{Stopped, even_part};
 
 use super::answer::{Dropped, SearchResult};
 use super::evolve::SearchEnd;
@@ -86,6 +86,7 @@ impl Run<'_> {
         assumptions.extend(lacks_trials.then(|| STEPS_ARE_LEFT.to_owned()));
         assumptions.append(&mut self.shortfalls);
 
+        let alike = even_part(&held_out, &self.trials.weights);
         self.result = Some(SearchResult {
             scenario: plan.system(),
             baseline: plan.baseline.clone(),
@@ -111,8 +112,8 @@ impl Run<'_> {
             front_baseline: self.values(BASELINE).unwrap_or_default().0,
             front_baseline_bounds: self.values(BASELINE).unwrap_or_default().1,
             recovery: self.trials.at(plan.size.with_all_services(), |trials| Recovery {
-                baseline: trials.faults(BASELINE, &held_out),
-                optimized: trials.faults(winner, &held_out),
+                baseline: trials.faults(BASELINE, &alike),
+                optimized: trials.faults(winner, &alike),
             }),
             on_search_seeds,
             confirmation,

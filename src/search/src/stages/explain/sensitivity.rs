@@ -39,7 +39,7 @@ pub(crate) fn to_measure(
     let scenario = plan.inputs().stated_scenario();
     let drawn = Vec::from_iter(seeds.iter().map(|seed| scenario.assumptions(*seed)));
     let mut found = Vec::from_iter(of_episodes(plan, held_out, &of_verdict));
-    let seeds = &seeds[..plan.seeds.sensitivity];
+    let seeds = &validation[..plan.seeds.sensitivity.min(validation.len())];
     // The gain in these few cases differs from the verdict's, so the ends are scaled to that.
     let in_all = share_left(&of_verdict);
     let in_few = share_left(&run_pairs(trials, winner, seeds)?);

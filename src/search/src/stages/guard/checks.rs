@@ -4,8 +4,8 @@ use hms_inputs::Inputs;
 use hms_machine::sort::SharedSort;
 use hms_stack::Configuration;
 use hms_study::outcomes::{
-    Cases, Examination, Fault, Figure, Grid, GridError, Judged, Reach, Setback, Severity, Stopped,
-    Table, Touch, seeds,
+    Cases, Examination, Extent, Fault, Figure, Grid, GridError, Judged, Reach, Setback, Severity,
+    Size, Stopped, Table, Touch, Weights, seeds,
 };
 
 use crate::genes::space::Changes;
@@ -13,6 +13,7 @@ use crate::plan::SearchError;
 use crate::plan::budget::{REPLAYS_MAX, SITE_CASES_MAX, SITES_MAX, STRESS_FINDINGS_MAX};
 use crate::plan::conditions::Condition;
 use crate::plan::criteria::Criteria;
+use crate::plan::method::Check;
 use crate::plan::tolerance::Evidence;
 use crate::rating::hazard::Hazard;
 use crate::rating::screening::Stall;
@@ -131,6 +132,7 @@ impl Run<'_> {
             let cases = Cases {
                 baseline: self.plan.inputs().clone(),
                 seeds: [vec![seed], seeds::like(scenario, seed, SITE_CASES_MAX - 1)].concat(),
+                weights: Weights::new(),
                 size: size.at_real_rate(),
                 occasion: fault.occasion(),
                 condition,
@@ -174,7 +176,12 @@ impl Run<'_> {
     ) -> Result<StressTest, Stopped> {
         let plan = self.plan;
         let candidate = &self.guard.checked;
-        let (mut suspects, tried) = find_weaknesses(&mut self.trials, candidate, breadth)?;
+        // Without a review, only this check sees retries that overload a healthy service.
+        let sees_all = breadth == Breadth::All && !plan.method.checks.contains(&Check::Review);
+        let size =
+            if sees_all && plan.is_sliced() { Size::Thinned(Extent::All) } else { plan.size };
+        let (mut suspects, tried) =
+            self.trials.at(size, |trials| find_weaknesses(trials, candidate, breadth))?;
 
         for finding in known.iter().filter(|finding| finding.setback.is_some()) {
             if !suspects.contains(&finding.injected) {
@@ -195,8 +202,7 @@ impl Run<'_> {
                 continue;
             }
 
-            let Some(cases) =
-                self.trials.cases(&faults.into(), seeds.clone(), plan.size.at_real_rate())
+            let Some(cases) = self.trials.cases(&faults.into(), seeds.clone(), size.at_real_rate())
             else {
                 continue;
             };

@@ -227,6 +227,38 @@ fn a_reused_reading_is_the_simulated_one_for_many_children() {
 }
 
 #[test]
+fn a_thinned_trial_is_reused_only_if_the_thinned_limit_is_not_reached() {
+    let scenario = "version = 1
+        run = { duration = '6s', warmup = '1s', running = true }
+        cluster.nodes = 2
+        load = [{ service = 'web', arrivals = '2000/s' }]
+        service = [
+            { name = 'web', workers = 800, call = [{ service = 'store' }] },
+            { name = 'store', workers = 800, wait = '50ms' },
+        ]";
+    let with_limit = |limit: u32| {
+        let stack = format!(
+            "extends = 'istio'\n[[override]]\nto = 'store'\n\
+            connections = {{ enabled = true, per_service = {limit} }}"
+        );
+        let texts = Texts { scenario: scenario.to_owned(), files: Vec::new(), stack };
+        Inputs::from_texts(texts, Seed(1), Detail::Changes).unwrap()
+    };
+    let size = Size::Thinned(Extent::All);
+    assert_eq!(size.trial(&with_limit(1_000)).1.0, 10);
+
+    // About 100 calls are in progress, and 10 in the thinned trial.
+    for (limit, reused) in [(900, 1), (60, 0)] {
+        let cache = Cache::new();
+        let table = Table::new(&cache, 1, &|_| true).unwrap();
+        let pair = [1_000, limit].map(with_limit);
+        let readings = table.read(&pair, size).unwrap();
+        assert_eq!(format!("{:?}", readings[1]), simulated(&pair[1], size));
+        assert_eq!(table.trials_reused(), reused, "{limit}");
+    }
+}
+
+#[test]
 fn a_setting_without_a_rule_is_simulated_although_it_changes_nothing() {
     let stack = "extends = 'istio'".to_owned();
     let texts = Texts { scenario: SHOP.to_owned(), files: Vec::new(), stack };
