@@ -1,6 +1,5 @@
 //! `hms evolve` where the seeds draw assumed values and episodes.
 
-use std::assert_matches;
 use std::fs;
 
 use serde_json::Value;
@@ -72,9 +71,10 @@ fn the_result_says_what_is_assumed_why_a_change_helps_and_what_to_measure() {
     let flags = ["--trials", "60", "--no-stress", "--genes", "retry.errors", "--out"];
     let answer = evolve(&bench, &[&flags[..], &["one"]].concat());
     let family = &answer["family"];
-    // The held-out seeds are stratified, and each kind has the same rate.
-    for kind in items(&family["by_fault"]) {
-        assert_matches!(kind["cases"].as_u64(), Some(19..=21), "{family:#}");
+    // Both kinds have the same rate. Half of the 40 cases are drawn evenly, and the others from the
+    // kind in which the change acts.
+    for (kind, cases) in items(&family["by_fault"]).iter().zip([30, 10]) {
+        assert!(kind["cases"].as_u64().unwrap().abs_diff(cases) <= 2, "{family:#}");
     }
     let gain = answer["improvement"]["estimate"].as_f64();
     assert!(family["range"][0].as_f64() < gain && gain < family["range"][1].as_f64());
