@@ -6,9 +6,11 @@ Each step leaves its result in the folder, and is not repeated.
 from __future__ import annotations
 
 import argparse
+import csv
 import json
 import os
 import subprocess
+import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -22,8 +24,14 @@ SAMPLING, SMALL_SAMPLING = 0.01, 0.09
 SMALL_TRIALS = 600
 #: The first seed of the fresh cases, and their number at full and at the small size.
 FRESH, CASES, SMALL_CASES = 9001, 48, 100
-#: A case whose error rate rises by more than this is harmed.
+#: The uniform policies compete in one of so many fresh cases.
+GRID_ONE_IN = 3
+#: A case is harmed if its error rate doubles, and rises by more than this.
 RISE_MAX = 0.03
+COLUMNS = (
+    "system services search cpu_minutes whole_runs mib verdict cases error_percent gain "
+    "reference_gain reference harmed_cases"
+)
 
 
 def measured(file: Path, command: list[str]) -> dict[str, Any]:
@@ -50,31 +58,41 @@ def fresh(hms: str, scenario: Path, stack: Path, cases: int) -> tuple[list[float
     return rates, sum(run["cpu"] for run in runs) / cases
 
 
-def row(hms: str, scenario: Path, side: str, flags: list[str], cases: int) -> str:
-    """Searches, and judges the recommendation and the uniform policies on fresh cases."""
+def reference(hms: str, scenario: Path, cases: int) -> tuple[str, list[float]]:
+    """The uniform policy with the fewest errors in the first fresh cases, and its rates in all."""
+    first = {
+        stack: sum(fresh(hms, scenario, stack, cases // GRID_ONE_IN)[0])
+        for stack in uniform.grid(scenario)
+    }
+    best = min(first, key=first.__getitem__)
+    return best.stem.removeprefix(f"{scenario.stem}-"), fresh(hms, scenario, best, cases)[0]
+
+
+def row(hms: str, scenario: Path, side: str, flags: list[str], cases: int) -> list[object]:
+    """Finds the reference, searches, and judges the recommendation on the same fresh cases."""
+    before, run = fresh(hms, scenario, scenario.with_suffix(".stack.toml"), cases)
+    policy, by_hand = reference(hms, scenario, cases)
+
     out = scenario.with_name(f"{scenario.stem}-{side}")
     command = [hms, "evolve", str(scenario), "--out", str(out), *flags]
     search = measured(out.with_suffix(".json"), command)
-    before, run = fresh(hms, scenario, scenario.with_suffix(".stack.toml"), cases)
     is_confirmed = search["verdict"].startswith("confirmed")
     after = fresh(hms, scenario, out, cases)[0] if is_confirmed else before
-    harmed = sum(new - old > RISE_MAX for old, new in zip(before, after, strict=True))
-    by_hand = {
-        stack.stem: sum(fresh(hms, scenario, stack, cases)[0]) for stack in uniform.grid(scenario)
-    }
-    best = min(by_hand, key=by_hand.__getitem__)
-    cells = [
-        out.name,
+    return [
+        scenario.stem,
+        len(uniform.Graph(scenario).operations),
+        side,
         f"{search['cpu'] / 60:.1f}",
         f"{search['cpu'] / run:.0f}",
         f"{search['memory']:.0f}",
         search["verdict"],
-        f"{100 * sum(before) / cases:.2f} → {100 * sum(after) / cases:.2f}",
-        f"{1 - sum(after) / sum(before):.0%}",
-        f"{1 - by_hand[best] / sum(before):.0%} ({best.removeprefix(scenario.stem + '-')})",
-        f"{harmed} of {cases}",
+        cases,
+        f"{100 * sum(before) / cases:.2f}",
+        f"{100 * (1 - sum(after) / sum(before)):.1f}",
+        f"{100 * (1 - sum(by_hand) / sum(before)):.1f}",
+        policy,
+        sum(new - old > max(RISE_MAX, old) for old, new in zip(before, after, strict=True)),
     ]
-    return f"| {' | '.join(cells)} |"
 
 
 def main() -> None:
@@ -84,6 +102,7 @@ def main() -> None:
     parser.add_argument("systems", nargs="*", help="NAME, or NAME.toml in the folder; default: all")
     parser.add_argument("--hms", default="hms")
     parser.add_argument("--seed", default="21")
+    parser.add_argument("--cases", type=int, default=CASES, help="the fresh cases")
     given = parser.parse_args()
     source = (given.hms, given.traces)
     systems: dict[str, Callable[[Path], None]] = {
@@ -97,16 +116,18 @@ def main() -> None:
         "bottleneck-small": lambda file: large_systems.bottleneck(*source, SMALL_SAMPLING, file),
     }
     given.folder.mkdir(parents=True, exist_ok=True)
-    print("| search | CPU min | whole runs | MiB | verdict | errors, % | gain | by hand | harmed |")
+    table = csv.writer(sys.stdout, lineterminator="\n")
+    table.writerow(COLUMNS.split())
     for name in given.systems or systems:
         scenario = given.folder / f"{name}.toml"
         if not scenario.exists():
             systems[name](scenario)
-        flags, cases = ["--seed", given.seed, "--jobs", "1"], CASES
+        flags, cases = ["--seed", given.seed, "--jobs", "1"], given.cases
         if name.endswith("small"):
             flags, cases = [*flags, "--trials", str(SMALL_TRIALS)], SMALL_CASES
-            print(row(given.hms, scenario, "plain", [*flags, "--full-size"], cases), flush=True)
-        print(row(given.hms, scenario, f"seed-{given.seed}", flags, cases), flush=True)
+            table.writerow(row(given.hms, scenario, "whole", [*flags, "--full-size"], cases))
+        table.writerow(row(given.hms, scenario, f"seed-{given.seed}", flags, cases))
+        sys.stdout.flush()
 
 
 if __name__ == "__main__":

@@ -154,7 +154,8 @@ fn a_thinned_model_keeps_its_times_and_queues_little_more() {
 
 #[test]
 fn only_open_loads_with_many_calls_are_thinned() {
-    let thinning = |arrivals: &str| Thinning::of(&parse(&SCENARIO.replace("\"650/s\"", arrivals)));
+    let thinning =
+        |arrivals: &str| Thinning::to(400.0, &parse(&SCENARIO.replace("\"650/s\"", arrivals)));
     assert_eq!(thinning("'4000/s'"), Thinning(10));
     assert_eq!(thinning("'400/s'"), Thinning::NONE);
     assert_eq!(thinning("{ kind = 'closed', clients = 9000, think = '1s' }"), Thinning::NONE);

@@ -48,7 +48,7 @@ pub(crate) fn is_worth_announcing(plan: &SearchPlan) -> bool {
 
 /// The sizes that [`BySize`] counts.
 fn sizes_of(plan: &SearchPlan) -> [Size; 3] {
-    [plan.size, plan.size.at_real_rate(), plan.size.with_all_services()]
+    [plan.size, plan.size.for_tests(), plan.size.with_all_services()]
 }
 
 impl Pace {

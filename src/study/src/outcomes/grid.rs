@@ -143,7 +143,7 @@ impl Site {
         // Thinning rounds limits and workers up, so only the real rate shows what is too few.
         let size = match fault {
             Fault::None => Size::Whole,
-            Fault::Episode(kind) if kind.is_of_loads() => screening.at_real_rate(),
+            Fault::Episode(kind) if kind.is_of_loads() => screening.with_all_services(),
             Fault::Stated | Fault::Episode(_) => screening,
         };
         Site {
@@ -333,13 +333,16 @@ impl<'a> Grid<'a> {
     /// In a large model, judges each site on the services with which it was screened. That saves
     /// time, but leaves out the errors of the other services.
     #[must_use]
-    pub fn judged_on_parts(self) -> Self {
+    pub fn judged_on_parts(mut self) -> Self {
+        for site in self.sites.iter_mut().filter(|site| site.size == Size::Real(Extent::All)) {
+            site.size = Size::Dense(Extent::All);
+        }
         Grid { judges_parts: self.is_large(), ..self }
     }
 
-    /// The size at which a site is judged. It has the real rate.
+    /// The size at which a site is judged.
     pub(super) fn judging(&self, position: usize) -> Size {
-        if self.judges_parts { self.sites[position].size.at_real_rate() } else { Size::Whole }
+        if self.judges_parts { self.sites[position].size.for_tests() } else { Size::Whole }
     }
 
     /// Whether the cases of a site are more than a screening.
@@ -369,7 +372,9 @@ impl<'a> Grid<'a> {
 
     /// Adds a site that the model's own episodes never fall into, and returns its position.
     pub(super) fn add(&mut self, site: Site) -> usize {
-        self.sites.push(Site { is_added: true, ..site });
+        let is_costly = self.judges_parts && site.size == Size::Real(Extent::All);
+        let size = if is_costly { Size::Dense(Extent::All) } else { site.size };
+        self.sites.push(Site { is_added: true, size, ..site });
         self.sites.len() - 1
     }
 
@@ -620,8 +625,8 @@ impl<'a> Grid<'a> {
         self.sites[position].size.extent() != Extent::All
     }
 
-    /// Ends the screening of a site: it begins again with new cases, at the real rate, and with all
-    /// services unless it is [judged on its part](Grid::judged_on_parts).
+    /// Ends the screening of a site: it begins again with new cases, and with all services and
+    /// requests unless it is [judged on its part](Grid::judged_on_parts).
     pub fn use_full_size(&mut self, position: usize) {
         let judging = self.judging(position);
         let site = &mut self.sites[position];

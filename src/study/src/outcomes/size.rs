@@ -14,6 +14,10 @@ use super::sample::SERVICES_SAMPLED;
 /// A system is large if a run has this many events, which take about a quarter of a second. Episodes
 /// differ much, so they need at least twice as many trials, and count double.
 const EVENTS_MIN: f64 = 5e5;
+/// The calls per second that all services of a thinned trial get together, chosen by hand. A minute of
+/// them takes about a tenth of a second, and half a second in a test.
+const QUICK_CALL_RATE: f64 = 400.0;
+const TEST_CALL_RATE: f64 = 2_000.0;
 /// The longest time for which a trial is watched to learn its pace.
 const PILOT: Duration = Duration::from_millis(700);
 
@@ -25,7 +29,9 @@ pub enum Size {
     Whole,
     /// Some services at the real rate.
     Real(Extent),
-    /// The same, but [thinned](Thinning) if they get too many requests.
+    /// The same, but [thinned](Thinning) if they get too many requests for a test.
+    Dense(Extent),
+    /// The same, but thinned further, to be quick enough for a ranking or a screening.
     Thinned(Extent),
 }
 
@@ -53,8 +59,8 @@ impl Size {
         let stack = inputs.stack();
         let is_own_stack = stack.systems.is_empty() || stack.health.enabled;
         let weight = if scenario.episodes.is_some() { 2.0 } else { 1.0 };
-        let can_shrink =
-            Thinning::of(scenario) > Thinning::NONE || scenario.services.len() > SERVICES_SAMPLED;
+        let can_shrink = Thinning::to(QUICK_CALL_RATE, scenario) > Thinning::NONE
+            || scenario.services.len() > SERVICES_SAMPLED;
 
         !is_own_stack
             && Thinning::suits(scenario)
@@ -66,14 +72,14 @@ impl Size {
     pub fn extent(self) -> Extent {
         match self {
             Size::Whole => Extent::All,
-            Size::Real(extent) | Size::Thinned(extent) => extent,
+            Size::Real(extent) | Size::Dense(extent) | Size::Thinned(extent) => extent,
         }
     }
 
-    /// The same services with all their requests.
+    /// The same services with as many requests as a test can afford.
     #[must_use]
-    pub fn at_real_rate(self) -> Size {
-        if let Size::Thinned(extent) = self { Size::Real(extent) } else { self }
+    pub fn for_tests(self) -> Size {
+        if let Size::Thinned(extent) = self { Size::Dense(extent) } else { self }
     }
 
     /// All services with all their requests.
@@ -86,7 +92,7 @@ impl Size {
     pub fn class(self) -> &'static str {
         match (self, self.extent()) {
             (Size::Thinned(_), _) => "thinned",
-            (_, Extent::All) => "all",
+            (Size::Whole | Size::Real(_), Extent::All) => "all",
             _ => "part",
         }
     }
@@ -102,8 +108,11 @@ impl Size {
             }
         };
 
-        let is_thinned = matches!(self, Size::Thinned(_));
-        let thinning = if is_thinned { Thinning::of(&trial.scenario) } else { Thinning::NONE };
+        let thinning = match self {
+            Size::Whole | Size::Real(_) => Thinning::NONE,
+            Size::Dense(_) => Thinning::to(TEST_CALL_RATE, &trial.scenario),
+            Size::Thinned(_) => Thinning::to(QUICK_CALL_RATE, &trial.scenario),
+        };
         (thinning.apply(trial), thinning)
     }
 

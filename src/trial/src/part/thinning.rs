@@ -17,9 +17,6 @@ use crate::{Trial, cost, effective_stack};
 // These limits are chosen by hand: looser ones save more time and distort more.
 // `tests/libraries/trial/parts.rs` compares thinned runs with whole ones.
 
-/// The calls per second that all services together get, at most. A minute of them takes about a
-/// tenth of a second.
-const CALL_RATE_MAX: f64 = 400.0;
 /// The requests per second that all users together still send, at least.
 const USER_RATE_MIN: f64 = 20.0;
 /// Few workers queue more than many that are as busy, and each wait keeps the callers busier too. So
@@ -64,8 +61,9 @@ impl Thinning {
             && scenario.services.iter().all(|service| service.journal.is_none())
     }
 
-    /// The least thinning that makes a case quick. It does not depend on the stack.
-    pub fn of(case: &Scenario) -> Thinning {
+    /// The thinning that leaves all services of a case together about so many calls a second. It does
+    /// not depend on the stack.
+    pub fn to(call_rate: f64, case: &Scenario) -> Thinning {
         if !Thinning::suits(case) {
             return Thinning::NONE;
         }
@@ -73,7 +71,7 @@ impl Thinning {
         let requests: f64 = case.loads.iter().map(|load| load.arrivals.expected(run)).sum();
         let most = (requests / run.as_secs_f64() / USER_RATE_MIN).floor();
         let calls: f64 = case.request_rates().iter().flatten().sum();
-        Thinning((calls / CALL_RATE_MAX).round().min(most).max(1.0) as u32)
+        Thinning((calls / call_rate).round().min(most).max(1.0) as u32)
     }
 
     /// The same case with fewer requests.

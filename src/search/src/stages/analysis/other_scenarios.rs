@@ -95,7 +95,7 @@ impl Analyst<'_> {
                     baseline: scenario.inputs,
                     seeds: self.first_seeds(SEEDS).to_vec(),
                     weights: Weights::new(),
-                    size: plan.size.at_real_rate(),
+                    size: plan.size.for_tests(),
                     occasion: if *way == Alteration::Calm {
                         Occasion::Calm
                     } else {

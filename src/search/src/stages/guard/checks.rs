@@ -133,7 +133,7 @@ impl Run<'_> {
                 baseline: self.plan.inputs().clone(),
                 seeds: [vec![seed], seeds::like(scenario, seed, SITE_CASES_MAX - 1)].concat(),
                 weights: Weights::new(),
-                size: size.at_real_rate(),
+                size: size.for_tests(),
                 occasion: fault.occasion(),
                 condition,
             };
@@ -202,7 +202,7 @@ impl Run<'_> {
                 continue;
             }
 
-            let Some(cases) = self.trials.cases(&faults.into(), seeds.clone(), size.at_real_rate())
+            let Some(cases) = self.trials.cases(&faults.into(), seeds.clone(), size.for_tests())
             else {
                 continue;
             };

@@ -325,9 +325,11 @@ impl Run<'_> {
     }
 
     /// A rise in the same cases with fewer requests, if they can have fewer. Every repair runs a
-    /// hazard, so it keeps the real rate only if it needs that to show.
+    /// hazard, so it keeps its requests only if it needs them to show.
     fn thinned(&mut self, judged: &Judged, rise: &Rise) -> Result<Option<(Judged, Rise)>, Stopped> {
-        let (true, Size::Real(extent)) = (self.plan.is_sliced(), judged.cases.size) else {
+        let (true, Size::Real(extent) | Size::Dense(extent)) =
+            (self.plan.is_sliced(), judged.cases.size)
+        else {
             return Ok(None);
         };
         let cases = Cases { size: Size::Thinned(extent), ..judged.cases.clone() };
