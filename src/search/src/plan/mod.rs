@@ -77,7 +77,7 @@ pub struct SearchPlan {
     pub(crate) method: Method,
     pub(crate) seeds: Seeds,
     /// The size at which candidates are ranked: whole, or slices of a large system. The gate tests its
-    /// suspicions at the real rate, and the verdict has all services too.
+    /// suspicions with more requests, and the verdict has all of them and all services.
     pub(crate) size: Size,
     shape: Shape,
     pub(crate) request: Request,

@@ -216,10 +216,12 @@ pub(crate) fn find_weaknesses(
     for is_single in [true, false] {
         let severe = exploration.most_severe().filter(|(_, severity)| *severity > 0.0);
         let severe = severe.filter(|(faults, _)| (faults.len() == 1) == is_single);
-        // The same pair at several services would crowd out all others.
+        // The same pair at several services would crowd out all others, so it comes last.
         let kinds = |faults: &Faults| Vec::from_iter(faults.iter().map(|fault| fault.site.kind));
         let mut seen = BTreeSet::new();
-        let severe = severe.filter(|(faults, _)| is_single || seen.insert(kinds(faults)));
+        let (new, repeated): (Vec<_>, Vec<_>) =
+            severe.partition(|(faults, _)| is_single || seen.insert(kinds(faults)));
+        let severe = new.into_iter().chain(repeated);
         suspects.extend(severe.take(SUSPECTS).map(|(faults, _)| faults.clone()));
     }
 

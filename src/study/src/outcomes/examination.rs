@@ -185,6 +185,7 @@ impl<'g, 'a> Examination<'g, 'a> {
             }
         }
 
+        self.repeat_harm_of_parts()?;
         let (proven, suspected): (Vec<_>, Vec<_>) = self
             .harm_below_threshold()
             .into_iter()
@@ -213,9 +214,9 @@ impl<'g, 'a> Examination<'g, 'a> {
             for site in self.sites() {
                 if !self.grid.is_judged(site) && self.has_plain_harm(site, figure) {
                     self.grid.repeat_at(self.grid.judging(site), &self.sides, site)?;
-                    if self.has_plain_harm(site, figure) {
-                        break;
-                    }
+                }
+                if self.grid.is_judged(site) && self.has_plain_harm(site, figure) {
+                    break;
                 }
             }
         }
@@ -317,7 +318,11 @@ impl<'g, 'a> Examination<'g, 'a> {
 
             let site = |kind| self.grid.position(Fault::Episode(kind), Some(&service.name));
             let sites = FAILING_AFTER_WORK.into_iter().filter_map(site);
-            wanted.extend(sites.map(|site| (site, cases.ceil() as usize)));
+            for site in sites {
+                let first = self.grid.readings(self.sides[0], site).first();
+                let divisor = first.map_or(1.0, |reading| reading.divisor);
+                wanted.push((site, (divisor * cases).ceil() as usize));
+            }
         }
         let tried = self.sites();
         wanted.retain(|(site, _)| tried.contains(site));

@@ -331,13 +331,17 @@ impl<'a> Grid<'a> {
     }
 
     /// In a large model, judges each site on the services with which it was screened. That saves
-    /// time, but leaves out the errors of the other services.
+    /// time, but leaves out the errors of the other services. Calm runs and surges are thinned as
+    /// tests are, so a verdict at the real rate has to follow.
     #[must_use]
     pub fn judged_on_parts(mut self) -> Self {
-        for site in self.sites.iter_mut().filter(|site| site.size == Size::Real(Extent::All)) {
-            site.size = Size::Dense(Extent::All);
+        self.judges_parts = self.is_large();
+        for site in &mut self.sites {
+            if self.judges_parts && site.size != self.screening {
+                site.size = Size::Dense(Extent::All);
+            }
         }
-        Grid { judges_parts: self.is_large(), ..self }
+        self
     }
 
     /// The size at which a site is judged.
@@ -600,9 +604,9 @@ impl<'a> Grid<'a> {
         self.screening != Size::Whole
     }
 
-    /// Runs the cases of a site again with all services, if they have run on a part.
+    /// Runs the cases of a site again with all services, if they were screened on a part.
     pub(super) fn leave_part(&mut self, sides: &[Side], position: usize) -> Result<(), GridError> {
-        if !self.is_on_part(position) {
+        if !self.is_on_part(position) || self.is_judged(position) {
             return Ok(());
         }
         self.repeat_at(self.screening, sides, position)

@@ -38,7 +38,16 @@ impl Report<'_> {
             head.extend([plain(&target.name), "the winner improves it by".to_owned()]);
         }
         head.push("constraints".to_owned());
-        self.paragraph(format!("## Verdict on {} held-out seeds", self.seeds.len()));
+        let seeds = self.seeds.len();
+        if self.plan.inputs().stated_scenario().episodes.is_some() {
+            self.paragraph(format!("## Comparison on {seeds} held-out seeds"));
+            self.paragraph(
+                "These episodes are drawn evenly. The verdict has more of those in which the \
+                 changes act, so it can confirm a gain that is not significant here.",
+            );
+        } else {
+            self.paragraph(format!("## Verdict on {seeds} held-out seeds"));
+        }
         self.paragraph(crate::result::sections::table(head, rows.into_iter()).trim_end());
         self.paragraph(format!(
             "The winner is the row `{}`: the best configuration or, with several objectives, the \
