@@ -18,6 +18,8 @@ const TIMEOUT_SHARES: [f64; 2] = [0.2, 0.5];
 const ERRORS_TO_EJECT: Value = Value::Integer(10);
 
 /// For each policy: one retry of reads, alone and after each timeout, and with and without ejection.
+/// The timeout is for the same calls, or for all between services: deep chains allow retries at only
+/// some levels, but a replica can hang at any.
 pub(crate) fn uniform(space: &Space) -> BTreeSet<Changes> {
     let dials = Dial::all(space);
     let dial = |key: Key| dials.iter().find(|dial| dial.setting().is(key));
@@ -26,14 +28,17 @@ pub(crate) fn uniform(space: &Space) -> BTreeSet<Changes> {
 
     let mut candidates = BTreeSet::new();
     for policy in &space.policies {
-        let set = |key, value| dial(key).map(|dial| dial.under(policy, value)).unwrap_or_default();
-        let timeout = |share: f64| {
-            let gene = dial(Key::Timeout)?.widest();
-            Some(set(Key::Timeout, gene.values[gene.nearest(share * patience)]))
-        };
-        let ejection = set(Key::OutlierConsecutive, ERRORS_TO_EJECT);
+        let ejection = dial(Key::OutlierConsecutive)
+            .map(|dial| dial.under(policy, ERRORS_TO_EJECT))
+            .unwrap_or_default();
+        let mut timeouts = vec![Changes::new()];
+        for (dial, share) in TIMEOUT_SHARES.iter().filter_map(|at| dial(Key::Timeout).zip(Some(at)))
+        {
+            let value = dial.widest().values[dial.widest().nearest(share * patience)];
+            timeouts.extend([policy, &space.policies[0]].map(|calls| dial.under(calls, value)));
+        }
 
-        for mut changes in TIMEOUT_SHARES.into_iter().filter_map(timeout).chain([Changes::new()]) {
+        for mut changes in timeouts {
             changes.extend(one_retry(space, &dials, policy, !changes.is_empty()));
             candidates.insert(changes.clone().into_iter().chain(ejection.clone()).collect());
             candidates.insert(changes);

@@ -73,14 +73,14 @@ impl Run<'_> {
 
         self.search.adopt(&mut self.trials, &rules)?;
         self.record()?;
-        self.screen_leader()
+        self.screen_leader(&rules)
     }
 
     /// Runs a generation, and then the gate if it is due. Returns why the search ends, if it does.
     fn advance(&mut self, is_gate_due: &mut bool) -> Result<Option<SearchEnd>, SearchError> {
         self.search.next_trade_off(&mut self.trials)?;
         self.run_generation()?;
-        self.screen_leader()?;
+        self.screen_leader(&[])?;
 
         // The hazards that the gate finds early steer the remaining generations. If it rejects
         // the leader, the search goes on even though it had converged.

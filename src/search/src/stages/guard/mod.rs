@@ -232,8 +232,9 @@ impl Run<'_> {
     }
 
     /// Tries a new leader under the counter-cases of its changes, and has it repaired while it fails.
-    /// So the generations do not refine a hasty timeout that the gate would reject in the end.
-    pub(super) fn screen_leader(&mut self) -> Result<(), SearchError> {
+    /// So the generations do not refine a hasty timeout that the gate would reject in the end. The
+    /// `starts` then race again, since a safe one may have lost only to that leader.
+    pub(super) fn screen_leader(&mut self, starts: &[Changes]) -> Result<(), SearchError> {
         while self.plan.method.screens_leaders && self.guard.rejected.len() < EARLY_REPAIRS_MAX {
             let leader = self.search.leader().clone();
             if leader.is_empty() || leader == self.guard.checked {
@@ -244,10 +245,18 @@ impl Run<'_> {
             new.retain(|gene, value| self.guard.checked.get(gene) != Some(value));
             self.guard.turn_to(&leader);
             self.check_counter_cases(&new)?;
-            if self.guard.wants_another() {
+            let is_rejected = self.guard.wants_another();
+            if is_rejected {
                 self.reject()?;
             }
             self.search.resume(&self.trials);
+
+            if is_rejected && !starts.is_empty() {
+                let mut others = starts.to_vec();
+                others.retain(|start| !self.guard.has_rejected(start));
+                self.search.adopt(&mut self.trials, &others)?;
+                self.record()?;
+            }
         }
         Ok(())
     }
