@@ -32,6 +32,8 @@ def main() -> None:
     panel = figure.subplots()
     for start, label, marker, color in FAMILIES:
         own = [row for row in rows if row["system"].startswith(start)]
+        if not own:
+            continue
         services = [int(row["services"]) for row in own]
         minutes = [float(row["cpu_minutes"]) for row in own]
         panel.plot(services, minutes, marker, color=color, label=label)

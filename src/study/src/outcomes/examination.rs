@@ -214,9 +214,9 @@ impl<'g, 'a> Examination<'g, 'a> {
             for site in self.sites() {
                 if !self.grid.is_judged(site) && self.has_plain_harm(site, figure) {
                     self.grid.repeat_at(self.grid.judging(site), &self.sides, site)?;
-                }
-                if self.grid.is_judged(site) && self.has_plain_harm(site, figure) {
-                    break;
+                    if self.has_plain_harm(site, figure) {
+                        break;
+                    }
                 }
             }
         }
