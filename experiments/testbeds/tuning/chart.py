@@ -43,7 +43,7 @@ def main() -> None:
     panel.minorticks_off()
     panel.set_ylim(bottom=0)
     panel.grid(alpha=0.25)
-    panel.legend(frameon=False)
+    figure.legend(loc="outside upper center", ncols=3, frameon=False)
     figure.savefig(given.chart, metadata={"Date": None} if given.chart.suffix == ".svg" else None)
 
 
