@@ -86,6 +86,7 @@ wait = { kind = "exponential", mean = "30ms" }
 "#;
 const HANG: &str = "kind = 'hang'\ntarget = { service = 'store', replica = 0 }";
 const TIMEOUT: &str = "[[override]]\nto = 'store'\ntimeout = '500ms'";
+const RETRY: &str = "[[override]]\nto = 'store'\ntimeout = '500ms'\nretry.attempts = 2";
 
 fn slice(whole: Trial) -> Trial {
     Part::slice(&whole.scenario).apply(whole)
@@ -98,7 +99,7 @@ fn requests_to(outcome: &Outcome, service: usize) -> u64 {
 #[test]
 fn a_slice_has_all_callers_of_the_fault_and_the_error_rate_of_all_users() {
     let scenario = with_fault(SHOP, HANG);
-    for overrides in ["", TIMEOUT] {
+    for overrides in ["", TIMEOUT, RETRY] {
         let whole = trial(&scenario, overrides).run().unwrap();
         let sliced = slice(trial(&scenario, overrides));
         let thinned = Thinning(4).apply(sliced.clone()).run().unwrap();
@@ -107,8 +108,9 @@ fn a_slice_has_all_callers_of_the_fault_and_the_error_rate_of_all_users() {
 
         let errors = |outcome: &Outcome| outcome.objective("client_loss").unwrap();
         for (part, tolerance) in [(&sliced, 0.1), (&thinned, 0.2)] {
-            let ratio = errors(part) / errors(&whole);
-            assert!((ratio - 1.0).abs() < tolerance, "{} and {}", errors(part), errors(&whole));
+            let [of_part, of_whole] = [part, &whole].map(errors);
+            assert_eq!(of_whole == 0.0, overrides == RETRY, "only the retry saves all requests");
+            assert!((of_part - of_whole).abs() <= tolerance * of_whole, "{of_part} and {of_whole}");
         }
     }
 }
