@@ -5,9 +5,11 @@
 //! |---|---|
 //! | [`variants`] | the `algorithms` of a campaign, over repetitions |
 //! | [`benchmark`] | any method on frozen problems, up to its verdict |
+//! | [`by_hand`] | a search of many services with the uniform policies that pass its gate |
 //! | `references` | a finished search with simple methods, and with a fresh one in each phase |
 
 pub mod benchmark;
+pub mod by_hand;
 pub(crate) mod references;
 pub mod variants;
 

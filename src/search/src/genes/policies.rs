@@ -10,58 +10,77 @@ use hms_trial::genes::policies::Policy;
 use super::dial::Dial;
 use super::space::{Changes, Space};
 
-/// The timeouts as shares of the users' patience, chosen by hand. The longer one outlasts more stalls,
+/// The timeouts as shares of the users' patience, chosen by hand. A longer one outlasts more stalls,
 /// and mutation finds the values between and beyond.
-const TIMEOUT_SHARES: [f64; 2] = [0.2, 0.5];
-/// The errors in a row that eject a replica. Fewer also happen by chance where all replicas fail some
-/// requests.
-const ERRORS_TO_EJECT: Value = Value::Integer(10);
+const TIMEOUT_SHARES: [f64; 3] = [0.1, 0.2, 0.5];
+/// Ten errors in a row eject a replica, since fewer also happen by chance where all replicas fail some
+/// requests. The usual limit of 10 % would let none of a few replicas be ejected.
+const EJECTION: [(Key, Value); 2] =
+    [(Key::OutlierConsecutive, Value::Integer(10)), (Key::OutlierEjectedShare, Value::Real(0.5))];
 
-/// For each policy: one retry of reads, alone and after each timeout, and with and without ejection.
-/// The timeout is for the same calls, or for all between services: deep chains allow retries at only
-/// some levels, but a replica can hang at any.
-pub(crate) fn uniform(space: &Space) -> BTreeSet<Changes> {
-    let dials = Dial::all(space);
-    let dial = |key: Key| dials.iter().find(|dial| dial.setting().is(key));
+/// One retry of reads, as an engineer sets it for many services at once.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Uniform<'a> {
+    /// The calls that are retried: after errors, and after a timeout if there is one.
+    pub(crate) retried: &'a Policy,
+    /// The calls that get a timeout, and its seconds.
+    pub(crate) timeout: Option<(&'a Policy, f64)>,
+    /// Whether replicas that keep failing are ejected from the calls between services.
+    pub(crate) ejects: bool,
+}
+
+impl Uniform<'_> {
+    /// Those of its changes that a space has genes for; `None` if they are not valid together.
+    pub(crate) fn changes(self, space: &Space) -> Option<Changes> {
+        let dials = Dial::all(space);
+        let dial = |key: Key| dials.iter().find(|dial| dial.setting().is(key));
+        let set = |key, calls, value| dial(key).map(|dial| dial.under(calls, value));
+
+        let mut changes = Changes::new();
+        if let Some((dial, (calls, seconds))) = dial(Key::Timeout).zip(self.timeout) {
+            changes = dial.under(calls, dial.widest().values[dial.widest().nearest(seconds)]);
+        }
+
+        let after_timeouts = (!changes.is_empty()).then_some(Key::RetryTimeouts);
+        for condition in [Key::RetryErrors].into_iter().chain(after_timeouts) {
+            for (gene, on) in set(condition, self.retried, Value::Switch(true)).unwrap_or_default()
+            {
+                changes.insert(gene, on);
+                changes.extend(two_attempts(space, gene));
+            }
+        }
+
+        for (key, value) in EJECTION.into_iter().filter(|_| self.ejects) {
+            changes.extend(set(key, &space.policies[0], value).unwrap_or_default());
+        }
+        space.is_valid(&changes).then_some(changes)
+    }
+}
+
+/// The change that gives the calls of a gene two attempts, unless they have them.
+fn two_attempts(space: &Space, gene: usize) -> Option<(usize, usize)> {
+    let attempts = space.beside(gene, Key::RetryAttempts.name())?;
+    Some((attempts, space.genes[attempts].position_of(Value::Integer(2))?))
+}
+
+/// For each policy: its retry alone and after each timeout, with and without ejection. The timeout is
+/// for the same calls, or for all between services: deep chains allow retries at only some levels, but
+/// a replica can hang at any.
+pub(crate) fn starts(space: &Space) -> BTreeSet<Changes> {
     let deadlines = space.scenario.loads.iter().map(|load| load.deadline);
     let patience = deadlines.min().unwrap_or_default().as_secs_f64();
 
     let mut candidates = BTreeSet::new();
-    for policy in &space.policies {
-        let ejection = dial(Key::OutlierConsecutive)
-            .map(|dial| dial.under(policy, ERRORS_TO_EJECT))
-            .unwrap_or_default();
-        let mut timeouts = vec![Changes::new()];
-        for (dial, share) in TIMEOUT_SHARES.iter().filter_map(|at| dial(Key::Timeout).zip(Some(at)))
-        {
-            let value = dial.widest().values[dial.widest().nearest(share * patience)];
-            timeouts.extend([policy, &space.policies[0]].map(|calls| dial.under(calls, value)));
+    for retried in &space.policies {
+        let mut timeouts = vec![None];
+        for share in TIMEOUT_SHARES {
+            timeouts
+                .extend([retried, &space.policies[0]].map(|calls| Some((calls, share * patience))));
         }
-
-        for mut changes in timeouts {
-            changes.extend(one_retry(space, &dials, policy, !changes.is_empty()));
-            candidates.insert(changes.clone().into_iter().chain(ejection.clone()).collect());
-            candidates.insert(changes);
+        for timeout in timeouts {
+            let with = |ejects| Uniform { retried, timeout, ejects }.changes(space);
+            candidates.extend([false, true].into_iter().filter_map(with));
         }
     }
-    candidates.retain(|changes| space.is_valid(changes));
     candidates
-}
-
-/// Two attempts for the reads of a policy after errors, and if asked after timeouts.
-fn one_retry(space: &Space, dials: &[Dial<'_>], policy: &Policy, after_timeouts: bool) -> Changes {
-    let is_wanted = |dial: &&Dial<'_>| {
-        dial.setting().is(Key::RetryErrors)
-            || (after_timeouts && dial.setting().is(Key::RetryTimeouts))
-    };
-    let conditions = dials.iter().filter(is_wanted);
-    let mut changes: Changes =
-        conditions.flat_map(|dial| dial.under(policy, Value::Switch(true))).collect();
-
-    let attempts = changes.keys().filter_map(|gene| {
-        let attempts = space.beside(*gene, Key::RetryAttempts.name())?;
-        Some((attempts, space.genes[attempts].position_of(Value::Integer(2))?))
-    });
-    changes.extend(attempts.collect::<Vec<_>>());
-    changes
 }

@@ -45,9 +45,12 @@ const REVIEW_TRIALS_PER_SERVICE: usize = 80;
 /// The candidates that the gate may check and have repaired, without and with slices. A
 /// candidate that repeats most of an earlier one's trials takes less, so more of them fit.
 const GATE_ROUNDS_MAX: u64 = 6;
-const GATE_ROUNDS_SLICED: u64 = 3;
+pub(crate) const GATE_ROUNDS_SLICED: u32 = 3;
 /// The gate's early look at the leader may take as much as so many: its repair meets the most hazards.
 const EARLY_GATE_ROUNDS: u64 = 4;
+/// The same for the start of a large system and the counter-cases of its leaders. The longer these
+/// take, the less is left for the generations.
+const EARLY_GATE_ROUNDS_SLICED: u64 = 2;
 /// Polishing may take so many times the trials of the generations.
 const POLISH_TIMES: u64 = 3;
 /// The same on slices, since a large system needs its time for the gate and the verdict.
@@ -97,6 +100,12 @@ impl SearchPlan {
         if self.stages.contains(&Stage::Polish) { times * self.search_trials } else { 0 }
     }
 
+    /// Whether a repair that has passed the gate is polished. In a large system, another candidate at the
+    /// gate would take too long.
+    pub(crate) fn polishes_repairs(&self) -> bool {
+        self.polish_trials() > 0 && !self.is_sliced()
+    }
+
     /// The plan with a share of the trials for each stage.
     pub(super) fn with_shares(self) -> SearchPlan {
         SearchPlan { shares: Some(Share::ALL.map(|share| self.allowed_in(share))), ..self }
@@ -107,14 +116,17 @@ impl SearchPlan {
         let trials = match share {
             Share::Generations => {
                 let last_generation = LAST_GENERATION_MEMBERS * seeds.search_max as u64;
-                let has_gate = self.method.gates_early || self.method.screens_leaders;
-                let early_gate = if has_gate { self.gate_round() } else { 0 };
+                let early_rounds = if self.method.screens_leaders {
+                    EARLY_GATE_ROUNDS_SLICED
+                } else {
+                    EARLY_GATE_ROUNDS * u64::from(self.method.gates_early)
+                };
                 self.search_trials
                     + self.polish_trials()
                     + last_generation
-                    + EARLY_GATE_ROUNDS * early_gate
+                    + early_rounds * self.gate_round()
             }
-            Share::Gate if self.is_sliced() => GATE_ROUNDS_SLICED * self.gate_round(),
+            Share::Gate if self.is_sliced() => u64::from(GATE_ROUNDS_SLICED) * self.gate_round(),
             Share::Gate => GATE_ROUNDS_MAX * self.gate_round() + self.polish_trials(),
             Share::Verdict => {
                 // A condition whose result is open runs more seeds, and so do single cases of harm.
@@ -135,6 +147,9 @@ impl SearchPlan {
         let seeds = &self.seeds;
         let [screened, tested, _] = self.gate_by_size();
         match share {
+            Share::Generations if self.method.screens_leaders => {
+                [self.search_trials + self.polish_trials() + 2 * screened, 2 * tested, 0]
+            }
             Share::Generations => {
                 let early_gate = if self.method.gates_early { screened + tested } else { 0 };
                 [self.search_trials + self.polish_trials() / LEEWAY + early_gate, 0, 0]

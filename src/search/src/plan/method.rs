@@ -132,7 +132,8 @@ pub(crate) struct Method {
     pub(crate) checks: Vec<Check>,
     /// Whether the leader meets these checks once during the generations.
     pub(crate) gates_early: bool,
-    /// Whether each new leader of the generations meets the counter-cases of its changes.
+    /// Whether the best start meets these checks, and each new leader of the generations the
+    /// counter-cases of its changes.
     pub(crate) screens_leaders: bool,
     /// What the winner may make worse.
     pub(crate) tolerance: Tolerance,

@@ -5,8 +5,10 @@ use std::time::Instant;
 use hms_study::outcomes::Allowance;
 use hms_trial::ObjectiveKind;
 
+use super::evolve::race::CASES_GROWTH;
 use super::evolve::{Search, SearchEnd};
 use super::{Phase, Run, SearchProgress};
+use crate::genes::space::Changes;
 use crate::plan::SearchError;
 use crate::plan::budget::Share;
 use crate::plan::change::stored_changes;
@@ -35,7 +37,13 @@ impl Run<'_> {
     pub(super) fn evolve(&mut self) -> Result<(), SearchError> {
         self.record()?;
         let table = self.trials.table;
-        table.within(self.allowance_of_generations(), || self.try_rules())?;
+        let rules = self.search.rules(&self.trials);
+        if !rules.is_empty() {
+            table.within(self.allowance_of_generations(), || self.try_rules(&rules))?;
+            if self.plan.method.screens_leaders {
+                self.within(Share::Gate, |run| run.guard_start(&rules))?;
+            }
+        }
 
         // A campaign whose budget is spent still runs one generation in its last phase.
         let mut is_spent = false;
@@ -62,25 +70,22 @@ impl Run<'_> {
         Ok(self.search.use_equal_weights(&mut self.trials)?)
     }
 
-    fn try_rules(&mut self) -> Result<(), SearchError> {
-        let rules = self.search.rules(&self.trials);
-        if rules.is_empty() {
-            return Ok(());
-        }
+    fn try_rules(&mut self, rules: &[Changes]) -> Result<(), SearchError> {
         let texts =
             |rule| stored_changes(self.plan, rule).into_iter().map(|change| change.text).collect();
         (self.surroundings.show)(self.progress(Phase::Starting(rules.iter().map(texts).collect())));
 
-        self.search.adopt(&mut self.trials, &rules)?;
-        self.record()?;
-        self.screen_leader(&rules)
+        // Most of a large system's gain is in its start, and its slices are cheap beside its gate.
+        let growth = if self.plan.is_sliced() { CASES_GROWTH } else { 1 };
+        self.search.adopt(&mut self.trials, rules, growth)?;
+        self.record()
     }
 
     /// Runs a generation, and then the gate if it is due. Returns why the search ends, if it does.
     fn advance(&mut self, is_gate_due: &mut bool) -> Result<Option<SearchEnd>, SearchError> {
         self.search.next_trade_off(&mut self.trials)?;
         self.run_generation()?;
-        self.screen_leader(&[])?;
+        self.screen_leader()?;
 
         // The hazards that the gate finds early steer the remaining generations. If it rejects
         // the leader, the search goes on even though it had converged.

@@ -46,7 +46,7 @@ impl Run<'_> {
     /// The generations go on for one more, and polishing begins with the guilty remedies.
     pub(super) fn search_on(&mut self) -> Result<bool, SearchError> {
         let Polishing { rounds, is_outdated, .. } = self.polishing;
-        let is_due = rounds > 0 && is_outdated && self.plan.polish_trials() > 0;
+        let is_due = rounds > 0 && is_outdated && self.plan.polishes_repairs();
         if !is_due
             || self.guard.only_drops()
             || !self.has_room_for_gate(Share::Gate, GATE_ROUNDS_LEFT + 1)

@@ -106,11 +106,7 @@ impl<'a> Dial<'a> {
 
     /// Gives the setting one value on those calls of a policy that genes of several services have.
     pub fn under(&self, policy: &Policy, value: Value) -> Changes {
-        let is_of_policy = |gene: &Gene| {
-            !gene.calls.is_empty()
-                && gene.services.len() > 1
-                && gene.services.is_subset(&policy.callees)
-        };
+        let is_of_policy = |gene: &Gene| gene.services.len() > 1 && policy.has(gene);
         self.cover(|gene| gene.position_of(value).filter(|_| is_of_policy(gene)))
     }
 

@@ -27,6 +27,13 @@ pub struct Policy {
     pub callees: BTreeSet<usize>,
 }
 
+impl Policy {
+    /// Whether all that a gene changes are calls of this policy.
+    pub fn has(&self, gene: &Gene) -> bool {
+        !gene.calls.is_empty() && gene.services.is_subset(&self.callees)
+    }
+}
+
 /// The policies of a scenario with episodes, the widest first. Few services need none, since a change
 /// can name each of them.
 pub(super) fn of(scenario: &Scenario) -> Vec<Policy> {
@@ -54,6 +61,13 @@ pub(super) fn of(scenario: &Scenario) -> Vec<Policy> {
 }
 
 impl Space {
+    /// The share of the widest policy's services that a gene of calls between services leaves out; 0 for
+    /// any other gene.
+    pub(super) fn share_left_out(&self, gene: &Gene) -> f64 {
+        let widest = self.policies.first().filter(|policy| policy.has(gene));
+        widest.map_or(0.0, |policy| 1.0 - gene.services.len() as f64 / policy.callees.len() as f64)
+    }
+
     /// Among many services, leaves the genes of quiet ones out of the search where a gene of several
     /// services covers them. A change at one of them would seem as good as a policy just because a case
     /// happens to strike it, and would miss all the others.

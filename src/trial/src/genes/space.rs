@@ -552,9 +552,10 @@ impl Space {
         let size = self.remedies(changes) as f64 + SIZE_OF_CHANGE * changes.len() as f64;
 
         // Episodes strike every service, though a sample of them may spare some. So a change earns
-        // nothing by leaving those out.
+        // nothing by leaving those out, and of two policies that gain alike, the wider one wins.
         if self.scenario.episodes.is_some() {
-            return size;
+            let left_out: f64 = genes().map(|gene| self.share_left_out(gene)).sum();
+            return size + SIZE_OF_CHANGE * left_out;
         }
 
         let touched: usize = genes().map(|gene| gene.services.len()).sum();

@@ -223,7 +223,7 @@ impl<'a> Search<'a> {
         let calm = trials.readings(BASELINE, Condition::NoFaults).pop();
         // The rule of thumb has a change for each service, which a policy has in one.
         let is_tried = |rule: &Rule| *rule != Rule::OfThumb || self.space.policies.is_empty();
-        let mut rules = policies::uniform(self.space);
+        let mut rules = policies::starts(self.space);
         rules.extend(
             Rule::ALL.into_iter().filter(is_tried).map(|rule| rule.changes(self.space, calm)),
         );
@@ -231,11 +231,13 @@ impl<'a> Search<'a> {
         rules.into_iter().collect()
     }
 
-    /// Races valid candidates that come from elsewhere, as a generation of their own.
+    /// Races valid candidates that come from elsewhere, as a generation of their own. Its early rounds
+    /// have `growth` times the usual cases.
     pub(crate) fn adopt(
         &mut self,
         trials: &mut Trials<'_>,
         candidates: &[Changes],
+        growth: usize,
     ) -> Result<(), Stopped> {
         // The baseline counts as their parent, and so is their rival while it is a member.
         for changes in candidates {
@@ -244,7 +246,7 @@ impl<'a> Search<'a> {
         }
 
         self.update_blame(trials);
-        self.race_and_repair(trials, candidates)?;
+        self.race_and_repair(trials, candidates, growth)?;
 
         self.last_progress = self.trials_used(trials);
         self.share_population();
@@ -416,7 +418,7 @@ impl<'a> Search<'a> {
         loop {
             let first_new = self.history.len();
             let offspring = self.ask_with_restarts(trials, children_left);
-            self.race_and_repair(trials, &offspring)?;
+            self.race_and_repair(trials, &offspring, 1)?;
 
             // The population comes first, since the last result triggers the next crossover.
             self.share_population();

@@ -31,7 +31,7 @@ use crate::rating::trials::{BASELINE, Trials};
 use crate::rating::{Rated, rank, rate_one};
 
 /// The factor by which the cases grow from the first round to the second.
-pub(super) const CASES_GROWTH: usize = 3;
+pub(crate) const CASES_GROWTH: usize = 3;
 /// One child in 2 of a generation may enter the second round, and one in 5 may run all cases.
 const ONE_IN: [usize; 2] = [2, 5];
 /// The fewest places in a round.
@@ -134,15 +134,16 @@ impl<'a> Search<'a> {
 
     /// Races some children, and updates the population. Returns the best child that would lead if
     /// it were feasible. Repairs differ least from their `origin`, so the first rounds compare them
-    /// with that.
+    /// with that. These rounds have `growth` times the usual cases.
     pub(super) fn race(
         &mut self,
         trials: &mut Trials<'_>,
         children: &[Changes],
         origin: Option<&Rated>,
+        growth: usize,
     ) -> Result<Option<Rated>, Stopped> {
         let track = &self.track();
-        let survivors = self.run_early_rounds(trials, track, children, origin)?;
+        let survivors = self.run_early_rounds(trials, track, children, origin, growth)?;
         let all_cases = Sample::new(self.active_seeds(), &[]);
         let mut blocked: Option<Rated> = None;
 
@@ -186,6 +187,7 @@ impl<'a> Search<'a> {
         track: &Track<'_>,
         children: &[Changes],
         origin: Option<&Rated>,
+        growth: usize,
     ) -> Result<Vec<Changes>, Stopped> {
         match self.plan.settings.stopping_rule {
             _ if self.has_tail() => return Ok(children.to_vec()),
@@ -194,8 +196,6 @@ impl<'a> Search<'a> {
             StoppingRule::Halving => {}
         }
 
-        // A repair has taken many trials to find, so it is not dropped after the fewest cases.
-        let growth = if origin.is_some() { CASES_GROWTH } else { 1 };
         let first_cases = growth * self.plan.settings.first_seeds() as usize;
         let places = ONE_IN.map(|one_in| (self.plan.settings.population / one_in).max(PLACES_MIN));
         let rival = |child| origin.map_or_else(|| self.rival_of(child), |origin| &origin.changes);

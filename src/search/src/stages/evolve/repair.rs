@@ -11,6 +11,7 @@ use hms_scenario::model::EpisodeKind;
 use hms_study::outcomes::{Allowance, Stopped};
 
 use super::Search;
+use super::race::CASES_GROWTH;
 use super::remedies::with;
 use crate::genes::space::Changes;
 use crate::plan::conditions::Condition;
@@ -80,8 +81,9 @@ impl Search<'_> {
         &mut self,
         trials: &mut Trials<'_>,
         children: &[Changes],
+        growth: usize,
     ) -> Result<(), Stopped> {
-        if let Some(blocked) = self.race(trials, children, None)? {
+        if let Some(blocked) = self.race(trials, children, None, growth)? {
             self.repair(trials, blocked, Mending::SoftenOrDrop)?;
         }
         Ok(())
@@ -185,7 +187,8 @@ impl Search<'_> {
                 self.parents.remove(repair);
             }
 
-            match self.race(trials, &repairs, Some(&blocked))? {
+            // A repair has taken many trials to find, so it is not dropped after the fewest cases.
+            match self.race(trials, &repairs, Some(&blocked), CASES_GROWTH)? {
                 Some(next) => blocked = next,
                 None => break,
             }

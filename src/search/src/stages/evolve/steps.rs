@@ -14,8 +14,8 @@ use crate::rating::trials::BASELINE;
 const FORMS: usize = 2;
 
 impl SystemRemedies<'_> {
-    /// A candidate without a remedy, without each change of it, and with each a value nearer to the
-    /// baseline's.
+    /// A candidate without a remedy, without each change of it, with each a value nearer to the
+    /// baseline's, and with the remedy as a wider policy.
     pub(super) fn simpler(&self, changes: &Changes, remedy: usize) -> Vec<Changes> {
         let part = self.part(changes, remedy);
         let mut steps = vec![self.space.valid_part(&self.without(changes, remedy))];
@@ -24,7 +24,30 @@ impl SystemRemedies<'_> {
             let milder = self.space.genes[gene].step_to_baseline(value);
             steps.extend(milder.map(|value| with(changes, Changes::from([(gene, value)]))));
         }
+        steps.extend(self.widened(changes, remedy));
         steps.retain(|step| self.space.is_valid(step));
+        steps
+    }
+
+    /// For each policy that has all changes of a remedy, the candidate with their values on all its
+    /// calls. The cases of a search strike only some services, so a narrow change often seems as good.
+    fn widened(&self, changes: &Changes, remedy: usize) -> Vec<Changes> {
+        let part = self.part(changes, remedy);
+        let mut steps = Vec::new();
+        for policy in &self.space.policies {
+            if part.is_empty() || !part.keys().all(|gene| policy.has(&self.space.genes[*gene])) {
+                continue;
+            }
+
+            let mut wide = changes.clone();
+            for dial in &self.dials[remedy] {
+                if let [value] = self.values_of(dial, changes)[..] {
+                    wide = dial.replaced(&wide, dial.under(policy, value));
+                }
+            }
+            // A retry at more levels needs fewer attempts.
+            steps.extend(self.complete(&wide, changes, 1));
+        }
         steps
     }
 

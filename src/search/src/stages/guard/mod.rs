@@ -16,7 +16,7 @@ use super::evolve::repair::Mending;
 use super::{Phase, Run};
 use crate::genes::space::Changes;
 use crate::plan::SearchError;
-use crate::plan::budget::Share;
+use crate::plan::budget::{GATE_ROUNDS_SLICED, Share};
 use crate::plan::conditions::Condition;
 use crate::plan::method::Check;
 use crate::plan::tolerance::{Evidence, Tolerance};
@@ -173,29 +173,44 @@ impl Run<'_> {
 
             // A repair is polished only once it has passed, so that there is one to fall back on.
             loop {
-                if !run.passes_gate(&run.winner().clone(), Until::FirstObjection)? {
-                    run.replace_winner()?;
-                } else if run.search_on()? {
+                if run.passes_gate(&run.winner().clone(), Until::FirstObjection)? {
+                    if !run.search_on()? {
+                        return Ok::<bool, SearchError>(true);
+                    }
                     run.choose_again()?;
+                } else if run.settles_for_earlier()? {
+                    run.reject_with(Mending::OnlyDrop)?;
+                    return Ok(false);
                 } else {
-                    return Ok::<(), SearchError>(());
+                    run.replace_winner()?;
                 }
             }
         })?;
-        if has_passed.is_some() { Ok(()) } else { self.fall_back() }
+        if has_passed == Some(true) { Ok(()) } else { self.fall_back() }
+    }
+
+    /// Whether a rejected winner gets no repair. The gate's share of a large system is for getting one
+    /// candidate through, so after that a repair has only what the earlier stages have left.
+    fn settles_for_earlier(&mut self) -> Result<bool, Stopped> {
+        let is_spent = !self.has_room_for_gate(Share::Gate, GATE_ROUNDS_SLICED);
+        Ok(self.plan.is_sliced() && is_spent && self.earlier_winner()?.is_some())
+    }
+
+    /// The last candidate that has passed the gate, unless it fails in a hazard that was found since.
+    fn earlier_winner(&mut self) -> Result<Option<(Rated, Passed)>, Stopped> {
+        let is_open = |passed: &Passed| {
+            !passed.changes.is_empty() && !self.guard.has_rejected(&passed.changes)
+        };
+        let Some(passed) = self.guard.passed.clone().filter(is_open) else { return Ok(None) };
+        let sample = self.plan.seeds.validation_sample();
+        let rated = rate_one(&mut self.trials, &self.search.scoring, &passed.changes, sample)?;
+        Ok((!rated.fails_hazard()).then_some((rated, passed)))
     }
 
     /// Ends the gate with the last candidate that has passed it, or else with the baseline.
     fn fall_back(&mut self) -> Result<(), SearchError> {
         let is_late = self.is_late_for(Share::Gate);
-        let passed = self.guard.passed.clone().filter(|passed| !passed.changes.is_empty());
-        let mut winner = None;
-        if let Some(passed) = passed.filter(|passed| !self.guard.has_rejected(&passed.changes)) {
-            // Hazards may have been found since.
-            let sample = self.plan.seeds.validation_sample();
-            let rated = rate_one(&mut self.trials, &self.search.scoring, &passed.changes, sample)?;
-            winner = (!rated.fails_hazard()).then_some((rated, passed));
-        }
+        let winner = self.earlier_winner()?;
 
         // With more time, the same search would go on. A verdict on the baseline would only hide that.
         if self.guard.tolerance == Tolerance::Picked || (is_late && winner.is_none()) {
@@ -223,7 +238,11 @@ impl Run<'_> {
     /// Checks the leader of the generations, and has it repaired if it fails. Returns whether it
     /// was rejected.
     pub(crate) fn guard_leader(&mut self) -> Result<bool, SearchError> {
-        let is_rejected = !self.passes_gate(&self.search.leader().clone(), Until::LastCheck)?;
+        self.guard_leader_until(Until::LastCheck)
+    }
+
+    fn guard_leader_until(&mut self, until: Until) -> Result<bool, SearchError> {
+        let is_rejected = !self.passes_gate(&self.search.leader().clone(), until)?;
         if is_rejected {
             self.reject()?;
         }
@@ -231,10 +250,39 @@ impl Run<'_> {
         Ok(is_rejected)
     }
 
+    /// The first reason for which the gate rejects a candidate from elsewhere, once that has run the
+    /// cases that a winner has.
+    pub(crate) fn objection_to(
+        &mut self,
+        candidate: &Changes,
+    ) -> Result<Option<Setback>, SearchError> {
+        let seeds = self.search.choice_seeds();
+        self.trials.run(std::slice::from_ref(candidate), &[(Condition::Scenario, &seeds)])?;
+        self.passes_gate(candidate, Until::FirstObjection)?;
+        Ok(self.guard.objections.first().cloned())
+    }
+
+    /// Takes the best of the `starts` through the whole gate, so that a large system has a safe answer
+    /// before any trial refines it. After a rejection they race again beside the repairs, since a safe
+    /// one may have lost only to that leader.
+    pub(super) fn guard_start(&mut self, starts: &[Changes]) -> Result<(), SearchError> {
+        while !self.guard.only_drops() {
+            self.search.simplify_leader(&mut self.trials)?;
+            if !self.guard_leader_until(Until::FirstObjection)? {
+                break;
+            }
+
+            let mut others = starts.to_vec();
+            others.retain(|start| !self.guard.has_rejected(start));
+            self.search.adopt(&mut self.trials, &others, 1)?;
+            self.record()?;
+        }
+        Ok(())
+    }
+
     /// Tries a new leader under the counter-cases of its changes, and has it repaired while it fails.
-    /// So the generations do not refine a hasty timeout that the gate would reject in the end. The
-    /// `starts` then race again, since a safe one may have lost only to that leader.
-    pub(super) fn screen_leader(&mut self, starts: &[Changes]) -> Result<(), SearchError> {
+    /// So the generations do not refine a hasty timeout that the gate would reject in the end.
+    pub(super) fn screen_leader(&mut self) -> Result<(), SearchError> {
         while self.plan.method.screens_leaders && self.guard.rejected.len() < EARLY_REPAIRS_MAX {
             let leader = self.search.leader().clone();
             if leader.is_empty() || leader == self.guard.checked {
@@ -245,18 +293,10 @@ impl Run<'_> {
             new.retain(|gene, value| self.guard.checked.get(gene) != Some(value));
             self.guard.turn_to(&leader);
             self.check_counter_cases(&new)?;
-            let is_rejected = self.guard.wants_another();
-            if is_rejected {
+            if self.guard.wants_another() {
                 self.reject()?;
             }
             self.search.resume(&self.trials);
-
-            if is_rejected && !starts.is_empty() {
-                let mut others = starts.to_vec();
-                others.retain(|start| !self.guard.has_rejected(start));
-                self.search.adopt(&mut self.trials, &others)?;
-                self.record()?;
-            }
         }
         Ok(())
     }
@@ -366,6 +406,20 @@ impl Run<'_> {
 
     /// Rejects the candidate that has just failed, and lets the search repair it.
     fn reject(&mut self) -> Result<(), SearchError> {
+        // A part of the candidate is likelier to pass than a milder form, so the last rounds go to
+        // those.
+        let has_room = |rounds| self.has_room_for_gate(Share::Gate, rounds);
+        let is_polished = self.share == Share::Gate && self.plan.polishes_repairs();
+        self.reject_with(if !has_room(1) || self.guard.only_drops() {
+            Mending::OnlyDrop
+        } else if is_polished && has_room(ROUNDS_AFTER_ANY_STEP) {
+            Mending::AnyStep
+        } else {
+            Mending::SoftenOrDrop
+        })
+    }
+
+    fn reject_with(&mut self, mending: Mending) -> Result<(), SearchError> {
         self.show(Phase::Repairing);
         let changes = self.guard.checked.clone();
 
@@ -373,20 +427,6 @@ impl Run<'_> {
         let mut setbacks = std::mem::take(&mut self.guard.objections);
         setbacks.reverse();
         self.guard.turn_to(BASELINE);
-
-        // A part of the candidate is likelier to pass than a milder form, so the last rounds go to
-        // those.
-        let has_room =
-            |rounds| self.share != Share::Gate || self.has_room_for_gate(Share::Gate, rounds);
-        let is_polished =
-            self.share == Share::Gate && self.plan.polish_trials() > 0 && !self.plan.is_sliced();
-        let mending = if !has_room(1) || self.guard.only_drops() {
-            Mending::OnlyDrop
-        } else if is_polished && has_room(ROUNDS_AFTER_ANY_STEP) {
-            Mending::AnyStep
-        } else {
-            Mending::SoftenOrDrop
-        };
 
         let passed = self.guard.passed.as_ref().map(|passed| &passed.changes);
         let guilty = self.search.replace(&mut self.trials, &changes, mending, passed);
