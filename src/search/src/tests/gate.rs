@@ -59,7 +59,7 @@ fn hasty(plan: &SearchPlan) -> Changes {
     ])
 }
 
-fn with_trials<T>(plan: &SearchPlan, work: impl FnOnce(Trials<'_>) -> T) -> T {
+pub(super) fn with_trials<T>(plan: &SearchPlan, work: impl FnOnce(Trials<'_>) -> T) -> T {
     let cache = Cache::new();
     work(Trials::new(plan, &Table::new(&cache, 1, &|_| true).unwrap()))
 }
@@ -140,7 +140,7 @@ fn a_repaired_probe_still_gains_and_does_no_harm_at_any_length_of_a_stall() {
 }
 
 /// The candidate with these changes, each as its place, its setting and its value in words.
-fn candidate_of(plan: &SearchPlan, changes: &[[&str; 3]]) -> Changes {
+pub(super) fn candidate_of(plan: &SearchPlan, changes: &[[&str; 3]]) -> Changes {
     let find = |[place, setting, value]: &[&str; 3]| {
         let is_it = |gene: &Gene| gene.place() == *place && gene.setting.name == *setting;
         let at =

@@ -9,6 +9,7 @@ mod decoding;
 mod gate;
 mod goals;
 mod operators;
+mod policies;
 mod pooling;
 mod reference;
 pub(crate) mod searching;
