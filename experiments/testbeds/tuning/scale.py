@@ -69,7 +69,7 @@ class Reference:
 
 def reference(by_hand: str, scenario: Path, cases: int) -> Reference:
     """Asks the example `by_hand`, and writes the policy's stack file. Without any, the baseline's."""
-    file = scenario.with_name(f"{scenario.stem}-by-hand.json")
+    file = scenario.with_name(f"{scenario.stem}-by-hand-{cases}.json")
     found = measured(file, [by_hand, str(scenario), str(cases)])
     baseline = scenario.with_suffix(".stack.toml")
     for policy in found["policies"]:

@@ -24,7 +24,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let seeds = by_hand::fresh_seeds(&plan, cases.parse()?);
     let cache = Cache::new();
     let policies = by_hand::until_one_passes(&plan, &Table::new(&cache, 1, &|_| true)?)?;
-    let seeds = Vec::from_iter(seeds.iter().map(|seed| seed.0));
+    let seeds: Vec<u64> = seeds.iter().map(|seed| seed.0).collect();
     println!("{}", json!({ "policies": policies, "seeds": seeds }));
     Ok(())
 }

@@ -22,8 +22,9 @@ const JUDGING: Seed = Seed(20_270_109);
 
 /// A uniform policy that has met the gate.
 #[derive(Clone, Debug, Serialize)]
-pub struct Tried {
-    /// Its timeout and whether it ejects replicas, in words.
+pub struct GatedPolicy {
+    /// The timeout that it asks for, and whether it ejects replicas. It gets the nearest timeout that a
+    /// search offers.
     pub name: String,
     /// The text that follows `extends` in its stack file.
     pub overrides: String,
@@ -33,20 +34,23 @@ pub struct Tried {
     pub objection: Option<String>,
 }
 
-/// Shows the policies that gain to the gate, the best first, until one passes. Each has a timeout of
+/// Shows the policies that gain and keep the limits to the gate, the best first, until one passes. Each has a timeout of
 /// 1, 2 or 5 s between services or none, one retry of reads at as many levels as the limit on attempts
 /// allows, and ejection or none.
 ///
 /// # Errors
 /// [`SearchError`], if the baseline fails or `table` was stopped.
-pub fn until_one_passes(plan: &SearchPlan, table: &Table<'_>) -> Result<Vec<Tried>, SearchError> {
+pub fn until_one_passes(
+    plan: &SearchPlan,
+    table: &Table<'_>,
+) -> Result<Vec<GatedPolicy>, SearchError> {
     let seeds = plan.seeds.fresh(RANKING, RANKING_CASES);
     let mut run = Run::begin(Trials::new(plan, table), 0, Surroundings::quiet(&|_| Ok(())))?;
     let mut harness = Harness { trials: run.trials, seeds: &seeds };
     let mut gainful = Vec::new();
     for (name, changes) in grid(plan) {
-        let (_, gain) = harness.judge(&changes)?;
-        gainful.extend((gain > 0.0).then_some((name, changes, gain)));
+        let (judgement, gain) = harness.judge(&changes)?;
+        gainful.extend((judgement.feasible && gain > 0.0).then_some((name, changes, gain)));
     }
 
     // As in a search, a fault of the stress test that has rejected one is tried on the next.
@@ -55,7 +59,12 @@ pub fn until_one_passes(plan: &SearchPlan, table: &Table<'_>) -> Result<Vec<Trie
     for (name, changes, gain) in ranked(gainful, |(_, _, gain)| *gain) {
         let objection = run.objection_to(&changes)?.map(|setback| setback.text());
         let has_passed = objection.is_none();
-        tried.push(Tried { name, overrides: plan.apply(&changes).overrides, gain, objection });
+        tried.push(GatedPolicy {
+            name,
+            overrides: plan.apply(&changes).overrides,
+            gain,
+            objection,
+        });
         if has_passed {
             break;
         }

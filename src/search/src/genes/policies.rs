@@ -30,7 +30,7 @@ pub(crate) struct Uniform<'a> {
 }
 
 impl Uniform<'_> {
-    /// Those of its changes that a space has genes for; `None` if they are not valid together.
+    /// Returns the changes for which a space has genes; `None` if they are not valid together.
     pub(crate) fn changes(self, space: &Space) -> Option<Changes> {
         let dials = Dial::all(space);
         let dial = |key: Key| dials.iter().find(|dial| dial.setting().is(key));

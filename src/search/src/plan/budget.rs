@@ -2,7 +2,8 @@
 //!
 //! **Contract.** A search of a scenario reads no more than [`SearchPlan::trials_max`]. A stage may
 //! use its own share and what earlier stages have left, but nothing of a later one's. So the gate
-//! and the verdict always have theirs. Only the verdict may take the share of the explanation too.
+//! and the verdict always have theirs. The verdict may take the share of the explanation too. The start
+//! of a large system meets the gate first, and may take all shares up to the gate's for that.
 
 use hms_machine::listed;
 use hms_study::outcomes::SERVICES_SAMPLED;
@@ -49,7 +50,8 @@ pub(crate) const GATE_ROUNDS_SLICED: u32 = 3;
 /// The gate's early look at the leader may take as much as so many: its repair meets the most hazards.
 const EARLY_GATE_ROUNDS: u64 = 4;
 /// The same for the start of a large system and the counter-cases of its leaders. The longer these
-/// take, the less is left for the generations.
+/// take, the less is left for the generations. It is chosen by hand, for ten minutes at 50 services;
+/// `experiments/testbeds/tuning/scale.py` shows its effect.
 const EARLY_GATE_ROUNDS_SLICED: u64 = 2;
 /// Polishing may take so many times the trials of the generations.
 const POLISH_TIMES: u64 = 3;
@@ -57,6 +59,8 @@ const POLISH_TIMES: u64 = 3;
 const POLISH_TIMES_SLICED: u64 = 1;
 /// The last generation ends after `--trials`. It may run so many candidates on all cases.
 const LAST_GENERATION_MEMBERS: u64 = 12;
+/// The race of a large system's starts takes about the trials of so many candidates on all cases.
+const STARTS_MEMBERS: u64 = 12;
 /// The share of a stage whose trials depend on the winner, as a multiple of the usual ones.
 const LEEWAY: u64 = 2;
 
@@ -187,6 +191,9 @@ impl SearchPlan {
     pub(crate) fn least_by_size(&self, share: Share) -> BySize {
         let seeds = &self.seeds;
         match share {
+            Share::Generations if self.method.screens_leaders => {
+                [STARTS_MEMBERS * seeds.members as u64, 0, 0]
+            }
             // The baseline, and a few candidates.
             Share::Generations => [4 * seeds.members as u64, 0, 0],
             Share::Choice => [3 * seeds.validation.len() as u64, 0, 0],

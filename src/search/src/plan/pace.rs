@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use hms_inputs::cost::estimate;
-use hms_study::outcomes::{Size, Table};
+use hms_study::outcomes::{Extent, Size, Table};
 
 use super::SearchPlan;
 use super::budget::{BySize, Share};
@@ -62,7 +62,10 @@ impl Pace {
         }
 
         let share = if hms_trial::is_stationary(inputs.scenario()) { UNTIL_SETTLED } else { 1.0 };
-        let [ranking, tests, whole] = sizes_of(plan).map(time);
+        // The slice of one case may be tiny, and the gate's cones are larger than most.
+        let thinned = Size::Thinned(Extent::All);
+        let [ranking, tests, whole] =
+            [thinned, thinned.for_tests(), thinned.with_all_services()].map(time);
 
         // Next to no trial of a verdict repeats another, and those without a fault never settle.
         let with_faults = plan.seeds.held_out_min as f64;

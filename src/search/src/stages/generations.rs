@@ -5,7 +5,7 @@ use std::time::Instant;
 use hms_study::outcomes::Allowance;
 use hms_trial::ObjectiveKind;
 
-use super::evolve::race::CASES_GROWTH;
+use super::evolve::race::{CASES_GROWTH, NO_GROWTH};
 use super::evolve::{Search, SearchEnd};
 use super::{Phase, Run, SearchProgress};
 use crate::genes::space::Changes;
@@ -38,11 +38,13 @@ impl Run<'_> {
         self.record()?;
         let table = self.trials.table;
         let rules = self.search.rules(&self.trials);
-        if !rules.is_empty() {
+        if self.plan.method.screens_leaders && !rules.is_empty() {
+            // All else can wait until a start has passed the gate, so that may use the gate's share.
+            let allowance = self.allowance_before_gate(Share::Gate, 1);
+            table.within(allowance, || self.try_rules(&rules))?;
+            self.within(Share::Gate, |run| run.guard_start(&rules))?;
+        } else if !rules.is_empty() {
             table.within(self.allowance_of_generations(), || self.try_rules(&rules))?;
-            if self.plan.method.screens_leaders {
-                self.within(Share::Gate, |run| run.guard_start(&rules))?;
-            }
         }
 
         // A campaign whose budget is spent still runs one generation in its last phase.
@@ -76,7 +78,7 @@ impl Run<'_> {
         (self.surroundings.show)(self.progress(Phase::Starting(rules.iter().map(texts).collect())));
 
         // Most of a large system's gain is in its start, and its slices are cheap beside its gate.
-        let growth = if self.plan.is_sliced() { CASES_GROWTH } else { 1 };
+        let growth = if self.plan.is_sliced() { CASES_GROWTH } else { NO_GROWTH };
         self.search.adopt(&mut self.trials, rules, growth)?;
         self.record()
     }

@@ -418,7 +418,7 @@ impl<'a> Search<'a> {
         loop {
             let first_new = self.history.len();
             let offspring = self.ask_with_restarts(trials, children_left);
-            self.race_and_repair(trials, &offspring, 1)?;
+            self.race_and_repair(trials, &offspring, race::NO_GROWTH)?;
 
             // The population comes first, since the last result triggers the next crossover.
             self.share_population();

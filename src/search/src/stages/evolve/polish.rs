@@ -52,7 +52,7 @@ enum Subject<'s> {
         /// The remedies whose steps have changed no run.
         idle: BTreeSet<usize>,
     },
-    /// Another candidate, only towards fewer and milder changes. It has to keep the limits no worse
+    /// Another candidate, only towards fewer, milder and wider changes. It has to keep the limits no worse
     /// than before, on these seeds of the other conditions too.
     Finalist { best: &'s mut Rated, others: &'s [Seed] },
 }
@@ -99,7 +99,7 @@ impl Search<'_> {
         self.take_turns(trials, &self.track(), subject, order)
     }
 
-    /// Takes only the steps from a candidate that remove or soften a change, on other seeds than
+    /// Takes only the steps from a candidate that remove, soften or widen a change, on other seeds than
     /// those of the population. It never takes the last change away.
     pub(crate) fn simplify(
         &mut self,

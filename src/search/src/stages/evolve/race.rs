@@ -32,6 +32,8 @@ use crate::rating::{Rated, rank, rate_one};
 
 /// The factor by which the cases grow from the first round to the second.
 pub(crate) const CASES_GROWTH: usize = 3;
+/// The factor on the cases of a usual race.
+pub(crate) const NO_GROWTH: usize = 1;
 /// One child in 2 of a generation may enter the second round, and one in 5 may run all cases.
 const ONE_IN: [usize; 2] = [2, 5];
 /// The fewest places in a round.

@@ -12,6 +12,7 @@ use hms_study::outcomes::{Cases, Judged, Rise, Setback, Size, Stopped};
 
 use super::attack::StressTest;
 use super::evolve::SearchEnd;
+use super::evolve::race::NO_GROWTH;
 use super::evolve::repair::Mending;
 use super::{Phase, Run};
 use crate::genes::space::Changes;
@@ -41,6 +42,8 @@ const NONE_HAS_PASSED: &str = "The budget of the checks for harm has ended befor
     passed them. Another --seed, or fewer --genes, may find one that does.";
 const AN_EARLIER_HAS_PASSED: &str = "The budget of the checks for harm has ended before the best \
     candidate passed them. These changes are those of an earlier one that has.";
+const AN_EARLIER_IS_SAFE: &str = "The best candidate has failed a check for harm, and its repair \
+    would take long. These changes are those of an earlier one that has passed.";
 
 /// A candidate that has failed at the gate.
 #[derive(Clone, Debug)]
@@ -69,6 +72,13 @@ enum Until {
     LastCheck,
 }
 
+/// How the gate has ended within its budget.
+enum Ending {
+    Passed,
+    /// The winner has failed, and an earlier candidate takes its place.
+    Settled,
+}
+
 /// The state of the gate: the findings on the present candidate, and the earlier rejections.
 #[derive(Clone, Debug)]
 pub(crate) struct Guard {
@@ -78,8 +88,8 @@ pub(crate) struct Guard {
     rejecting_faults: Vec<Faults>,
     /// The check that has rejected the last candidate. It is the likeliest to reject a repair.
     strictest: Option<Check>,
-    /// The last candidate that has passed.
-    passed: Option<Passed>,
+    /// The candidates that have passed, in their order.
+    passed: Vec<Passed>,
     /// The candidate that the next five fields are about, and its checks so far.
     checked: Changes,
     done: Vec<Check>,
@@ -99,7 +109,7 @@ impl Guard {
             rejected: Vec::new(),
             rejecting_faults: Vec::new(),
             strictest: None,
-            passed: None,
+            passed: Vec::new(),
             checked: Changes::new(),
             done: Vec::new(),
             note_on_sample: None,
@@ -121,6 +131,14 @@ impl Guard {
         }
     }
 
+    /// Takes the candidate that has just failed away, with the objections to it. The result names the
+    /// first of them, and that of the last check has the most cases.
+    fn take_failed(&mut self) -> (Changes, Vec<Setback>) {
+        let failed = (self.checked.clone(), self.objections.drain(..).rev().collect());
+        self.turn_to(BASELINE);
+        failed
+    }
+
     /// Whether a check of a candidate has ended.
     pub(crate) fn has_checked(&self, candidate: &Changes, check: Check) -> bool {
         self.checked == *candidate && self.done.contains(&check)
@@ -138,7 +156,7 @@ impl Guard {
 
     /// The last candidate that has passed, unless that is the baseline.
     pub(super) fn last_passed(&self) -> Option<&Changes> {
-        self.passed.as_ref().map(|passed| &passed.changes).filter(|changes| !changes.is_empty())
+        self.passed.last().map(|passed| &passed.changes).filter(|changes| !changes.is_empty())
     }
 
     /// Whether a candidate has failed at the gate.
@@ -168,47 +186,69 @@ impl Run<'_> {
         first: impl FnOnce(&mut Self) -> Result<(), SearchError>,
     ) -> Result<(), SearchError> {
         self.share = Share::Gate;
-        let has_passed = self.within(Share::Gate, |run| {
+        let is_of_gate = |note: &str| {
+            [NONE_HAS_PASSED, AN_EARLIER_HAS_PASSED, AN_EARLIER_IS_SAFE].contains(&note)
+        };
+        self.shortfalls.retain(|note| !is_of_gate(note));
+
+        let ending = self.within(Share::Gate, |run| {
             first(run)?;
 
             // A repair is polished only once it has passed, so that there is one to fall back on.
             loop {
                 if run.passes_gate(&run.winner().clone(), Until::FirstObjection)? {
                     if !run.search_on()? {
-                        return Ok::<bool, SearchError>(true);
+                        return Ok::<_, SearchError>(Ending::Passed);
                     }
                     run.choose_again()?;
                 } else if run.settles_for_earlier()? {
-                    run.reject_with(Mending::OnlyDrop)?;
-                    return Ok(false);
+                    return Ok(Ending::Settled);
                 } else {
                     run.replace_winner()?;
                 }
             }
         })?;
-        if has_passed == Some(true) { Ok(()) } else { self.fall_back() }
+        match ending {
+            Some(Ending::Passed) => Ok(()),
+            Some(Ending::Settled) => self.fall_back(AN_EARLIER_IS_SAFE),
+            None => self.fall_back(AN_EARLIER_HAS_PASSED),
+        }
     }
 
-    /// Whether a rejected winner gets no repair. The gate's share of a large system is for getting one
-    /// candidate through, so after that a repair has only what the earlier stages have left.
+    /// Rejects a winner without a repair if an earlier candidate is to take its place, and returns
+    /// whether it has. The gate's share of a large system is for getting one candidate through, so after
+    /// that a repair has only what the earlier stages have left.
     fn settles_for_earlier(&mut self) -> Result<bool, Stopped> {
-        let is_spent = !self.has_room_for_gate(Share::Gate, GATE_ROUNDS_SLICED);
-        Ok(self.plan.is_sliced() && is_spent && self.earlier_winner()?.is_some())
+        if !self.plan.is_sliced() || self.has_room_for_gate(Share::Gate, GATE_ROUNDS_SLICED) {
+            return Ok(false);
+        }
+        let Some((earlier, _)) = self.earlier_winner()? else { return Ok(false) };
+
+        let (changes, setbacks) = self.guard.take_failed();
+        let mut guilty = changes.clone();
+        guilty.retain(|gene, value| earlier.changes.get(gene) != Some(value));
+        self.guard.rejected.push(Rejected { changes, guilty, setbacks });
+        Ok(true)
     }
 
-    /// The last candidate that has passed the gate, unless it fails in a hazard that was found since.
+    /// The last candidate that has passed the gate, and fails in no hazard that was found since.
     fn earlier_winner(&mut self) -> Result<Option<(Rated, Passed)>, Stopped> {
-        let is_open = |passed: &Passed| {
-            !passed.changes.is_empty() && !self.guard.has_rejected(&passed.changes)
-        };
-        let Some(passed) = self.guard.passed.clone().filter(is_open) else { return Ok(None) };
         let sample = self.plan.seeds.validation_sample();
-        let rated = rate_one(&mut self.trials, &self.search.scoring, &passed.changes, sample)?;
-        Ok((!rated.fails_hazard()).then_some((rated, passed)))
+        for passed in self.guard.passed.iter().rev() {
+            if passed.changes.is_empty() || self.guard.has_rejected(&passed.changes) {
+                continue;
+            }
+            let rated = rate_one(&mut self.trials, &self.search.scoring, &passed.changes, sample)?;
+            if !rated.fails_hazard() {
+                return Ok(Some((rated, passed.clone())));
+            }
+        }
+        Ok(None)
     }
 
-    /// Ends the gate with the last candidate that has passed it, or else with the baseline.
-    fn fall_back(&mut self) -> Result<(), SearchError> {
+    /// Ends the gate with the last candidate that has passed it, and this `note`, or else with the
+    /// baseline.
+    fn fall_back(&mut self, note: &str) -> Result<(), SearchError> {
         let is_late = self.is_late_for(Share::Gate);
         let winner = self.earlier_winner()?;
 
@@ -225,7 +265,7 @@ impl Run<'_> {
             self.guard.turn_to(BASELINE);
             return Ok(self.set_winner(vec![Rated::BASELINE])?);
         };
-        self.shortfalls.push(AN_EARLIER_HAS_PASSED.to_owned());
+        self.shortfalls.push(note.to_owned());
         let guard = &mut self.guard;
         guard.turn_to(&passed.changes);
         guard.done.clone_from(&self.plan.method.checks);
@@ -272,10 +312,13 @@ impl Run<'_> {
                 break;
             }
 
-            let mut others = starts.to_vec();
-            others.retain(|start| !self.guard.has_rejected(start));
-            self.search.adopt(&mut self.trials, &others, 1)?;
-            self.record()?;
+            // The last round at the gate is kept for a part of the rejected start.
+            if self.has_room_for_gate(Share::Gate, 1) {
+                let mut others = starts.to_vec();
+                others.retain(|start| !self.guard.has_rejected(start));
+                self.search.adopt(&mut self.trials, &others, NO_GROWTH)?;
+                self.record()?;
+            }
         }
         Ok(())
     }
@@ -328,7 +371,7 @@ impl Run<'_> {
 
         let has_passed = !self.guard.wants_another();
         if has_passed {
-            self.guard.passed = Some(Passed {
+            self.guard.passed.push(Passed {
                 changes: candidate.clone(),
                 note_on_sample: self.guard.note_on_sample.clone(),
                 setbacks: self.guard.setbacks.clone(),
@@ -392,7 +435,7 @@ impl Run<'_> {
     /// Rejects the winner, and chooses among its repairs and the rest of the population.
     fn replace_winner(&mut self) -> Result<(), SearchError> {
         self.reject()?;
-        self.polishing.is_outdated = true;
+        self.polishing.is_outdated = self.plan.polishes_repairs();
         self.choose_again()
     }
 
@@ -410,25 +453,17 @@ impl Run<'_> {
         // those.
         let has_room = |rounds| self.has_room_for_gate(Share::Gate, rounds);
         let is_polished = self.share == Share::Gate && self.plan.polishes_repairs();
-        self.reject_with(if !has_room(1) || self.guard.only_drops() {
+        let mending = if !has_room(1) || self.guard.only_drops() {
             Mending::OnlyDrop
         } else if is_polished && has_room(ROUNDS_AFTER_ANY_STEP) {
             Mending::AnyStep
         } else {
             Mending::SoftenOrDrop
-        })
-    }
+        };
 
-    fn reject_with(&mut self, mending: Mending) -> Result<(), SearchError> {
         self.show(Phase::Repairing);
-        let changes = self.guard.checked.clone();
-
-        // The result names the first setback, and that of the last check has the most cases.
-        let mut setbacks = std::mem::take(&mut self.guard.objections);
-        setbacks.reverse();
-        self.guard.turn_to(BASELINE);
-
-        let passed = self.guard.passed.as_ref().map(|passed| &passed.changes);
+        let (changes, setbacks) = self.guard.take_failed();
+        let passed = self.guard.passed.last().map(|passed| &passed.changes);
         let guilty = self.search.replace(&mut self.trials, &changes, mending, passed);
         let recorded = self.record();
 
