@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use hms_evolve::noise::seeds::{self, Decision, Role, SeedPlan};
 use hms_inputs::Inputs;
+use hms_inputs::cost::estimate;
 use hms_machine::Seed;
 use hms_scenario::model::Scenario;
 use hms_study::outcomes::seeds::{first_seeds, stratified};
@@ -45,6 +46,11 @@ const CURVE_SEEDS_MAX: usize = 30;
 /// which is one of each kind.
 pub(crate) const CASES_MIN: usize = 12;
 const EPISODES_MIN: usize = 15;
+/// Where whole runs are cheap, a verdict has more episodes at least: as many as have so many events
+/// together, which take about a minute, and up to three of each kind. The cases that say how many a
+/// verdict needs are thinned, so they lack the overloads in which whole runs vary most.
+const VERDICT_EVENTS: f64 = 1.5e8;
+const CHEAP_EPISODES_MIN: usize = 3 * EPISODES_MIN;
 /// The held-out episodes in which a winner on slices may show harm. Those that the verdict
 /// does not need for its test run as slices.
 const EPISODES_WATCHED: usize = 36;
@@ -157,12 +163,16 @@ impl Seeds {
         let held_out_min = match (is_sliced, shape.has_episodes) {
             (false, _) => held_out,
             (true, false) => CASES_MIN,
-            (true, true) => EPISODES_MIN,
+            (true, true) => {
+                let affordable = (VERDICT_EVENTS / estimate(inputs).events) as usize;
+                affordable.clamp(EPISODES_MIN, CHEAP_EPISODES_MIN)
+            }
         };
-        let held_out_watched =
-            if is_sliced && shape.has_episodes { EPISODES_WATCHED } else { held_out_min };
+        let watched = if is_sliced && shape.has_episodes { EPISODES_WATCHED } else { 0 };
+        let held_out_watched = held_out_min.max(watched);
         let held_out_max = match (is_sliced, shape.has_episodes) {
-            (true, _) => CASES_GROWTH_MAX * held_out_watched,
+            (true, true) => CASES_GROWTH_MAX * EPISODES_WATCHED,
+            (true, false) => CASES_GROWTH_MAX * CASES_MIN,
             // A change may help in one kind of episode only, of which a small verdict has too few.
             (false, true) => CASES_GROWTH_MAX.max(scale) * settings.held_out as usize,
             (false, false) => held_out,
