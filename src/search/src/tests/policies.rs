@@ -29,11 +29,11 @@ fn plan(episodes: &str, genes: &[&str]) -> SearchPlan {
         run = {{ duration = '33s', warmup = '3s', running = true }}
         cluster.nodes = 3
         episodes = {{ {episodes} }}
-        load = [{{ service = 'web', arrivals = '10/s', timeout = '4s' }}]
+        load = [{{ service = 'web', arrivals = '10/s', timeout = '4s', deadline = '10s' }}]
         [[service]]
         name = 'web'
         external = true
-        wait = '1700ms'
+        wait = '2300ms'
         workers = 1000
         call = [{{ service = 'api', timeout = '10s' }}]
         [[service]]
@@ -118,7 +118,9 @@ fn a_start_has_passed_the_gate_even_if_the_generations_get_no_more_trials() {
     with_run(&plan, |mut run| {
         run.perform(&[Stage::Evolve]).unwrap();
         let leader = run.search.leader();
-        assert!(!run.guard.rejected.is_empty() && !leader.is_empty());
+        let texts = |changes| plan.apply(changes).overrides;
+        assert!(run.search.population[0].gain > 0.5, "{}", texts(leader));
+        assert!(!run.guard.rejected.is_empty(), "{}", texts(leader));
         assert!(run.guard.has_checked(leader, Check::Stress) && run.guard.objections.is_empty());
     });
 }
