@@ -113,7 +113,7 @@ def main() -> None:
     parser.add_argument("folder", type=Path)
     parser.add_argument("systems", nargs="*", help="NAME, or NAME.toml in the folder; default: all")
     parser.add_argument("--hms", default="hms")
-    parser.add_argument("--by-hand", default="target/release/examples/by_hand")
+    parser.add_argument("--by-hand", default="target/debug/examples/by_hand")
     parser.add_argument("--seeds", nargs="+", default=["21"], help="those of the searches")
     parser.add_argument("--cases", type=int, default=CASES, help="the fresh cases")
     given = parser.parse_args()
