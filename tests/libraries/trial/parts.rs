@@ -155,6 +155,16 @@ fn a_thinned_model_keeps_its_times_and_queues_little_more() {
 }
 
 #[test]
+fn a_surge_beyond_the_capacity_overloads_a_thinned_model_too() {
+    let short_queue = SCENARIO.replace("queue = 100000", "queue = 100");
+    let surge = with_fault(&short_queue, "kind = 'surge'\nfactor = 2.5\ntarget.load = 'load0'");
+    let [whole, thinned] = [Thinning::NONE, Thinning(5)].map(|thinning| {
+        thinning.apply(trial(&surge, "")).run().unwrap().objective("client_loss").unwrap()
+    });
+    assert!(whole > 0.1 && (thinned / whole - 1.0).abs() < 0.2, "{thinned} against {whole}");
+}
+
+#[test]
 fn only_open_loads_with_many_calls_are_thinned() {
     let thinning =
         |arrivals: &str| Thinning::to(400.0, &parse(&SCENARIO.replace("\"650/s\"", arrivals)));

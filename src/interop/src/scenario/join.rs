@@ -7,7 +7,7 @@ use super::{Notes, method};
 use crate::model::{Model, Role, Target};
 use crate::note::{Note, NoteKind};
 use crate::settings::names::{Names, is_ingress, short};
-use crate::settings::{DeclaredService, Scope, Setting, System, SystemSettings};
+use crate::settings::{DeclaredService, Scope, Setting, System, SystemSettings, Value};
 
 /// Settings in the names of a model.
 #[derive(Debug)]
@@ -34,6 +34,22 @@ pub(super) fn declared_names(services: &[DeclaredService]) -> Names {
 }
 
 impl<'a> Joined<'a> {
+    /// Whether calls to a service have outlier detection, and nothing turns the locality failover off
+    /// that Istio adds to it.
+    pub(super) fn ejects_by_zone(&self, service: &str) -> bool {
+        let is_stated = |key: &str, is_on: bool| {
+            self.scopes.iter().any(|(scope, settings)| {
+                let applies = match scope {
+                    Scope::Stack => true,
+                    Scope::Service(_) => false,
+                    Scope::Calls { to, .. } => to.as_ref().is_none_or(|to| to == service),
+                };
+                applies && settings.get(key).is_some_and(|own| own.value == Value::Switch(is_on))
+            })
+        };
+        is_stated("outlier.enabled", true) && !is_stated("balancing.locality_failover", false)
+    }
+
     pub(super) fn new(
         model: &Model,
         loads: &[String],

@@ -162,7 +162,7 @@ pub fn import(
     // the draft is invalid, the caller gets the error when it parses the final text.
     let draft = write(&plan, &mut Notes::default());
     if let Ok(ample) = hms_scenario::parse(&draft, &|_| Err(String::new())) {
-        ranges::widen(&mut plan, model, &joined, &ample.scenario);
+        ranges::widen(&mut plan, model, &joined, &settings.systems, &ample.scenario);
     }
     narrow::ranges(&mut plan, model, options, settings, &mut notes);
     let scenario = write(&plan, &mut notes);

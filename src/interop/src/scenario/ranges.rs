@@ -17,7 +17,9 @@ use super::join::Joined;
 use super::plan::{LATENCY, Plan, ServicePlan};
 use super::text::Toml;
 use super::work::{mean_of, most_constant};
+use super::write::ZONES;
 use crate::model::{Bins, Model, QUOTA_PERIOD, Role, Service};
+use crate::settings::System;
 
 /// The highest utilization of the workers, as long as their queueing is within `QUEUEING_UNSEEN`.
 const WORKERS_BUSY_MAX: f64 = 0.72;
@@ -120,7 +122,13 @@ impl Ranges {
 }
 
 /// Adds the busy ends to a plan. `ample` is the scenario that it gives so far.
-pub(super) fn widen(plan: &mut Plan<'_>, model: &Model, joined: &Joined<'_>, ample: &Scenario) {
+pub(super) fn widen(
+    plan: &mut Plan<'_>,
+    model: &Model,
+    joined: &Joined<'_>,
+    systems: &[System],
+    ample: &Scenario,
+) {
     let mut peak = PEAK_MAX;
     let latencies = mean_latencies(model);
     for (index, (service, plan)) in model.services.iter().zip(&mut plan.services).enumerate() {
@@ -136,7 +144,9 @@ pub(super) fn widen(plan: &mut Plan<'_>, model: &Model, joined: &Joined<'_>, amp
         }
         match plan.calm {
             Some(calm) => {
-                widen_workers(model, service, plan, &calm);
+                let is_zonal =
+                    systems.contains(&System::Istio) && joined.ejects_by_zone(&service.name);
+                widen_workers(model, service, plan, &calm, is_zonal);
                 if !is_work_measured && !plan.is_external && limiting_cores(plan).is_none() {
                     widen_unlimited_work(service, plan, &calm);
                 }
@@ -224,12 +234,24 @@ fn widen_work(service: &Service, plan: &mut ServicePlan<'_>, calm: &Queue) {
     }
 }
 
-fn widen_workers(model: &Model, service: &Service, plan: &mut ServicePlan<'_>, calm: &Queue) {
+/// Calls to a service that `is_zonal` stay in their zone. All its callers may be in one, whose replicas
+/// have then carried the traced load alone.
+fn widen_workers(
+    model: &Model,
+    service: &Service,
+    plan: &mut ServicePlan<'_>,
+    calm: &Queue,
+    is_zonal: bool,
+) {
     let Ranges { workers, work, .. } = &mut plan.ranges;
     // The worse of what the model and the traces say, with the most work.
     let mut busiest = *calm;
     busiest.latency = calm.latency.max(service.figures.mean.as_secs_f64());
     busiest.wait -= (work.high - work.low) / 1e9;
+    if is_zonal {
+        let in_one_zone = (plan.replicas / ZONES).max(1);
+        busiest.rate *= f64::from(plan.replicas) / f64::from(in_one_zone);
+    }
     let is_sized = busiest.utilization(SIZED_WORKERS_MIN) >= SIZED_BUSY_MIN;
     let queueing = most_queueing(service, busiest.latency);
     let calls = || service.operations.iter().flat_map(|operation| &operation.calls);

@@ -19,7 +19,7 @@ use crate::note::{Note, NoteKind};
 use crate::settings::{Autoscaler, DeclaredService, WebSockets};
 
 const REPLICAS_PER_HOST: u64 = 8;
-const ZONES: u64 = 3;
+pub(super) const ZONES: u32 = 3;
 /// The share of the cases with few workers. They must be tried, since they punish retries and hasty
 /// probes. But if every case had them, a large model would nearly always have a bottleneck. A review
 /// can miss harm in less than a fifth of its cases, so this is more.
@@ -342,7 +342,7 @@ impl Writer<'_> {
         let Writer { out, plan, .. } = self;
         let replicas: u64 = plan.services.iter().map(|service| u64::from(service.replicas)).sum();
         out.table("[cluster]", "");
-        let mut zones = ZONES;
+        let mut zones = u64::from(ZONES);
         let mut nodes = replicas.div_ceil(REPLICAS_PER_HOST);
         for service in &plan.services {
             let Some([fewest, most]) = node_pool(service) else { continue };

@@ -2,12 +2,12 @@
 //!
 //! No time changes, so timeouts, probes and faults keep their order, and requests that hang fill the
 //! workers as soon as at the real rate. But counts of errors take longer to reach, and a service
-//! with few workers and no fault keeps more than its share, which hides some overload.
+//! keeps at least one worker, which hides the overload of a very small pool.
 
 use std::sync::Arc;
 
 use hms_machine::Bytes;
-use hms_scenario::model::{Arrivals, FaultKind, Scenario, Service, mean_queueing};
+use hms_scenario::model::{Arrivals, Fault, FaultKind, Scenario, Service, mean_queueing};
 use hms_stack::overrides::Overrides;
 use hms_stack::{Configuration, Value, document};
 
@@ -42,6 +42,11 @@ const LIMITS: [&str; 11] = [
     "rate_limit.burst",
     "rate_limit.rate",
 ];
+
+/// The factor by which a fault raises a load.
+fn surge_of(fault: &Fault) -> Option<f64> {
+    if let FaultKind::Surge { factor } = fault.kind { Some(factor) } else { None }
+}
 
 /// The divisor of the requests and of the workers; 1 is the real rate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -81,10 +86,11 @@ impl Thinning {
         }
         let mut scenario = Arc::unwrap_or_clone(trial.scenario);
         let faulty: Vec<usize> = scenario.faults.iter().filter_map(service_of).collect();
+        let surge = scenario.faults.iter().filter_map(surge_of).fold(1.0, f64::max);
         for (at, busy) in cost::busy_workers(&scenario).into_iter().enumerate() {
             let service = &mut scenario.services[at];
-            // Spare workers would take up what a fault causes.
-            let busy = if faulty.contains(&at) { 0.0 } else { busy };
+            // Spare workers would take up what a fault causes, or what a surge has too much of.
+            let busy = if faulty.contains(&at) { 0.0 } else { surge * busy };
             self.thin_service(service, busy / f64::from(service.stated_replicas()));
         }
         for load in &mut scenario.loads {

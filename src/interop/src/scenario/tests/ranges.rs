@@ -42,6 +42,26 @@ fn the_range_of_workers_begins_at_a_busy_pool_or_just_below() {
 }
 
 #[test]
+fn one_of_three_replicas_has_workers_for_all_calls_if_these_stay_in_their_zone() {
+    let fewest_with = |switches: &[(&str, bool)]| {
+        let stated = |(key, is_on): &(&str, bool)| Setting {
+            key: (*key).into(),
+            value: Value::Switch(*is_on),
+            ..timeout(None, "web", None)
+        };
+        let services = vec![declared("web", 3, &[])];
+        let mesh = settings(System::Istio, services, switches.iter().map(stated).collect());
+        service(&pool(24), &mesh, 1.0)["workers"][0].as_integer().unwrap()
+    };
+    let ejection = ("outlier.enabled", true);
+
+    // 14.4 requests are in progress on average.
+    assert!(fewest_with(&[]) < 14);
+    assert!(fewest_with(&[ejection]) >= 20);
+    assert_eq!(fewest_with(&[ejection, ("balancing.locality_failover", false)]), fewest_with(&[]));
+}
+
+#[test]
 fn an_idle_service_may_have_a_single_worker() {
     for (trace, workers) in [("1 - web page server 0 5", "[1, 100]"), (PAGE, "[2, 100]")] {
         let web = service(&measured(&[(20, trace)]), &SystemSettings::default(), 1.0);
