@@ -104,12 +104,6 @@ impl SearchPlan {
         if self.stages.contains(&Stage::Polish) { times * self.search_trials } else { 0 }
     }
 
-    /// Whether a repair that has passed the gate is polished. In a large system, another candidate at the
-    /// gate would take too long.
-    pub(crate) fn polishes_repairs(&self) -> bool {
-        self.polish_trials() > 0 && !self.is_sliced()
-    }
-
     /// The plan with a share of the trials for each stage.
     pub(super) fn with_shares(self) -> SearchPlan {
         SearchPlan { shares: Some(Share::ALL.map(|share| self.allowed_in(share))), ..self }

@@ -42,11 +42,11 @@ impl Run<'_> {
         self.polish_within(Share::Generations, 0, None)
     }
 
-    /// Goes on once a repair has passed the gate, and returns whether that has given a new leader.
+    /// Goes on from a repair, and returns whether that has given a new leader.
     /// The generations go on for one more, and polishing begins with the guilty remedies.
     pub(super) fn search_on(&mut self) -> Result<bool, SearchError> {
         let Polishing { rounds, is_outdated, .. } = self.polishing;
-        let is_due = rounds > 0 && is_outdated && self.plan.polishes_repairs();
+        let is_due = rounds > 0 && is_outdated && self.plan.polish_trials() > 0;
         if !is_due
             || self.guard.only_drops()
             || !self.has_room_for_gate(Share::Gate, GATE_ROUNDS_LEFT + 1)

@@ -435,7 +435,12 @@ impl Run<'_> {
     /// Rejects the winner, and chooses among its repairs and the rest of the population.
     fn replace_winner(&mut self) -> Result<(), SearchError> {
         self.reject()?;
-        self.polishing.is_outdated = self.plan.polishes_repairs();
+        self.polishing.is_outdated = true;
+
+        // The gate of a large system takes too long to meet a repair both before and after polishing.
+        if self.plan.is_sliced() {
+            self.search_on()?;
+        }
         self.choose_again()
     }
 
@@ -452,7 +457,8 @@ impl Run<'_> {
         // A part of the candidate is likelier to pass than a milder form, so the last rounds go to
         // those.
         let has_room = |rounds| self.has_room_for_gate(Share::Gate, rounds);
-        let is_polished = self.share == Share::Gate && self.plan.polishes_repairs();
+        let is_polished =
+            self.share == Share::Gate && self.plan.polish_trials() > 0 && !self.plan.is_sliced();
         let mending = if !has_room(1) || self.guard.only_drops() {
             Mending::OnlyDrop
         } else if is_polished && has_room(ROUNDS_AFTER_ANY_STEP) {
