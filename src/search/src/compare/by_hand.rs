@@ -83,7 +83,8 @@ fn grid(plan: &SearchPlan) -> Vec<(String, Changes)> {
     for seconds in TIMEOUTS {
         for ejects in [false, true] {
             let timeout = policies.first().zip(seconds);
-            let valid = |retried| Uniform { retried, timeout, ejects }.changes(&plan.space);
+            let valid =
+                |retried| Uniform { retried: Some(retried), timeout, ejects }.changes(&plan.space);
             let name = seconds.map_or("retry".to_owned(), |seconds| format!("{seconds} s"));
             let name = if ejects { format!("{name} with ejection") } else { name };
             grid.extend(policies.iter().find_map(valid).map(|changes| (name, changes)));

@@ -18,11 +18,11 @@ const TIMEOUT_SHARES: [f64; 3] = [0.1, 0.2, 0.5];
 const EJECTION: [(Key, Value); 2] =
     [(Key::OutlierConsecutive, Value::Integer(10)), (Key::OutlierEjectedShare, Value::Real(0.5))];
 
-/// One retry of reads, as an engineer sets it for many services at once.
+/// What an engineer sets for many services at once.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Uniform<'a> {
-    /// The calls that are retried: after errors, and after a timeout if there is one.
-    pub(crate) retried: &'a Policy,
+    /// The calls whose reads get one retry: after errors, and after a timeout if there is one.
+    pub(crate) retried: Option<&'a Policy>,
     /// The calls that get a timeout, and its seconds.
     pub(crate) timeout: Option<(&'a Policy, f64)>,
     /// Whether replicas that keep failing are ejected from the calls between services.
@@ -43,7 +43,10 @@ impl Uniform<'_> {
 
         let after_timeouts = (!changes.is_empty()).then_some(Key::RetryTimeouts);
         for condition in [Key::RetryErrors].into_iter().chain(after_timeouts) {
-            for (gene, on) in set(condition, self.retried, Value::Switch(true)).unwrap_or_default()
+            for (gene, on) in self
+                .retried
+                .and_then(|calls| set(condition, calls, Value::Switch(true)))
+                .unwrap_or_default()
             {
                 changes.insert(gene, on);
                 changes.extend(two_attempts(space, gene));
@@ -65,7 +68,7 @@ fn two_attempts(space: &Space, gene: usize) -> Option<(usize, usize)> {
 
 /// For each policy: its retry alone and after each timeout, with and without ejection. The timeout is
 /// for the same calls, or for all between services: deep chains allow retries at only some levels, but
-/// a replica can hang at any.
+/// a replica can hang at any. Where every retry does harm, a timeout with ejection is left.
 pub(crate) fn starts(space: &Space) -> BTreeSet<Changes> {
     let deadlines = space.scenario.loads.iter().map(|load| load.deadline);
     let patience = deadlines.min().unwrap_or_default().as_secs_f64();
@@ -78,9 +81,14 @@ pub(crate) fn starts(space: &Space) -> BTreeSet<Changes> {
                 .extend([retried, &space.policies[0]].map(|calls| Some((calls, share * patience))));
         }
         for timeout in timeouts {
-            let with = |ejects| Uniform { retried, timeout, ejects }.changes(space);
+            let with = |ejects| Uniform { retried: Some(retried), timeout, ejects }.changes(space);
             candidates.extend([false, true].into_iter().filter_map(with));
         }
+    }
+    for share in TIMEOUT_SHARES {
+        let timeout = space.policies.first().map(|calls| (calls, share * patience));
+        let without_retry = Uniform { retried: None, timeout, ejects: true };
+        candidates.extend(timeout.and_then(|_| without_retry.changes(space)));
     }
     candidates
 }

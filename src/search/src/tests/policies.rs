@@ -65,7 +65,7 @@ fn with_run<T>(plan: &SearchPlan, work: impl FnOnce(Run<'_>) -> T) -> T {
 #[test]
 fn the_ejection_of_a_start_takes_one_of_three_replicas_out() {
     let plan = plan("fail_fast = 1", &["outlier"]);
-    let start = Uniform { retried: &plan.space.policies[0], timeout: None, ejects: true };
+    let start = Uniform { retried: None, timeout: None, ejects: true };
     let changes = start.changes(&plan.space).unwrap();
 
     let gain = with_run(&plan, |mut run| {

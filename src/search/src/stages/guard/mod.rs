@@ -302,25 +302,29 @@ impl Run<'_> {
         Ok(self.guard.objections.first().cloned())
     }
 
-    /// Takes the best of the `starts` through the whole gate, so that a large system has a safe answer
-    /// before any trial refines it. After a rejection they race again beside the repairs, since a safe
-    /// one may have lost only to that leader.
-    pub(super) fn guard_start(&mut self, starts: &[Changes]) -> Result<(), SearchError> {
+    /// Takes the best start through the whole gate, so that a large system has a safe answer before any
+    /// trial refines it.
+    pub(super) fn guard_start(&mut self) -> Result<(), SearchError> {
         while !self.guard.only_drops() {
             self.search.simplify_leader(&mut self.trials)?;
             if !self.guard_leader_until(Until::FirstObjection)? {
                 break;
             }
-
-            // The last round at the gate is kept for a part of the rejected start.
-            if self.has_room_for_gate(Share::Gate, 1) {
-                let mut others = starts.to_vec();
-                others.retain(|start| !self.guard.has_rejected(start));
-                self.search.adopt(&mut self.trials, &others, NO_GROWTH)?;
-                self.record()?;
-            }
+            self.race_starts_again()?;
         }
         Ok(())
+    }
+
+    /// Races the starts beside the repairs of a rejected candidate, since a safe one may have lost only
+    /// to that. The last round at the gate is kept for a part of the rejected one.
+    fn race_starts_again(&mut self) -> Result<(), SearchError> {
+        let mut starts = self.search.rules(&self.trials);
+        starts.retain(|start| !self.guard.has_rejected(start));
+        if starts.is_empty() || self.guard.only_drops() || !self.has_room_for_gate(Share::Gate, 1) {
+            return Ok(());
+        }
+        self.search.adopt(&mut self.trials, &starts, NO_GROWTH)?;
+        self.record()
     }
 
     /// Tries a new leader under the counter-cases of its changes, and has it repaired while it fails.
@@ -439,6 +443,7 @@ impl Run<'_> {
 
         // The gate of a large system takes too long to meet a repair both before and after polishing.
         if self.plan.is_sliced() {
+            self.race_starts_again()?;
             self.search_on()?;
         }
         self.choose_again()
