@@ -34,22 +34,6 @@ pub(super) fn declared_names(services: &[DeclaredService]) -> Names {
 }
 
 impl<'a> Joined<'a> {
-    /// Whether calls to a service have outlier detection, and nothing turns the locality failover off
-    /// that Istio adds to it.
-    pub(super) fn ejects_by_zone(&self, service: &str) -> bool {
-        let is_stated = |key: &str, is_on: bool| {
-            self.scopes.iter().any(|(scope, settings)| {
-                let applies = match scope {
-                    Scope::Stack => true,
-                    Scope::Service(_) => false,
-                    Scope::Calls { to, .. } => to.as_ref().is_none_or(|to| to == service),
-                };
-                applies && settings.get(key).is_some_and(|own| own.value == Value::Switch(is_on))
-            })
-        };
-        is_stated("outlier.enabled", true) && !is_stated("balancing.locality_failover", false)
-    }
-
     pub(super) fn new(
         model: &Model,
         loads: &[String],
@@ -126,6 +110,19 @@ impl<'a> Joined<'a> {
             }
         }
         joined
+    }
+
+    /// The switch that the files state for the calls to a service. One that names the service wins.
+    pub(super) fn switch_of_calls_to(&self, service: &str, key: &str) -> Option<bool> {
+        let stated = self.scopes.iter().filter_map(|(scope, settings)| {
+            let is_named = match scope {
+                Scope::Stack | Scope::Calls { to: None, .. } => false,
+                Scope::Calls { to: Some(to), .. } if to == service => true,
+                Scope::Calls { .. } | Scope::Service(_) => return None,
+            };
+            Some((is_named, settings.get(key)?.value == Value::Switch(true)))
+        });
+        stated.max_by_key(|(is_named, _)| *is_named).map(|(_, is_on)| is_on)
     }
 }
 

@@ -11,13 +11,14 @@
 
 use hms_machine::ServiceId;
 use hms_scenario::model::{Queue, Scenario};
+use hms_settings::Key;
 
 use super::allowances::Allowances;
 use super::join::Joined;
 use super::plan::{LATENCY, Plan, ServicePlan};
 use super::text::Toml;
 use super::work::{mean_of, most_constant};
-use super::write::ZONES;
+use super::write::zones;
 use crate::model::{Bins, Model, QUOTA_PERIOD, Role, Service};
 use crate::settings::System;
 
@@ -131,27 +132,31 @@ pub(super) fn widen(
 ) {
     let mut peak = PEAK_MAX;
     let latencies = mean_latencies(model);
+    let zones = zones(plan);
     for (index, (service, plan)) in model.services.iter().zip(&mut plan.services).enumerate() {
         if service.role == Role::Client {
             continue;
         }
         plan.calm = ample.family.calm_queue(ServiceId::from_index(index));
         let is_work_measured = plan.throttled.is_some() || plan.measured_work.is_some();
-        match (plan.calm, is_work_measured) {
+        let crowding = crowding(service, plan, joined, systems, zones);
+        let busiest = plan.calm.map(|mut calm| {
+            calm.rate *= crowding;
+            calm
+        });
+        match (busiest, is_work_measured) {
             (Some(calm), true) => peak = peak.min(PEAK_CPU_BUSY_MAX / calm.cpu_utilization()),
             (Some(calm), false) => widen_work(service, plan, &calm),
             (None, _) => {}
         }
-        match plan.calm {
+        match busiest {
             Some(calm) => {
-                let is_zonal =
-                    systems.contains(&System::Istio) && joined.ejects_by_zone(&service.name);
-                widen_workers(model, service, plan, &calm, is_zonal);
+                widen_workers(model, service, plan, &calm);
                 if !is_work_measured && !plan.is_external && limiting_cores(plan).is_none() {
                     widen_unlimited_work(service, plan, &calm);
                 }
             }
-            None => widen_workers_without_rate(plan, latencies[index]),
+            None => widen_workers_without_rate(plan, crowding * latencies[index]),
         }
         let queue = &mut plan.ranges.queue;
         queue.low = queue.low.max(plan.peak.div_ceil(plan.replicas));
@@ -165,6 +170,25 @@ pub(super) fn widen(
         let highest = ((20.0 * peak).floor() / 20.0).max(1.0);
         plan.peaks.iter_mut().for_each(|peak| peak.high = highest);
     }
+}
+
+/// How many times its even share of the calls the busiest replica may get. Istio's outlier detection
+/// keeps calls in their zone, and all callers may be in one.
+fn crowding(
+    service: &Service,
+    plan: &ServicePlan<'_>,
+    joined: &Joined<'_>,
+    systems: &[System],
+    zones: u32,
+) -> f64 {
+    let switch = |key| joined.switch_of_calls_to(&service.name, key);
+    let ejection = Key::OutlierEnabled.name();
+    let stays_in_zone = systems.contains(&System::Istio)
+        && plan.wire.obstacle(System::Istio.name(), ejection).is_none()
+        && switch(ejection) == Some(true)
+        && switch("balancing.locality_failover") != Some(false);
+    let sharing = if stays_in_zone { (plan.replicas / zones).max(1) } else { plan.replicas };
+    f64::from(plan.replicas) / f64::from(sharing)
 }
 
 /// Finds the fewest workers from the assumed rate and a latency in s.
@@ -234,24 +258,12 @@ fn widen_work(service: &Service, plan: &mut ServicePlan<'_>, calm: &Queue) {
     }
 }
 
-/// Calls to a service that `is_zonal` stay in their zone. All its callers may be in one, whose replicas
-/// have then carried the traced load alone.
-fn widen_workers(
-    model: &Model,
-    service: &Service,
-    plan: &mut ServicePlan<'_>,
-    calm: &Queue,
-    is_zonal: bool,
-) {
+fn widen_workers(model: &Model, service: &Service, plan: &mut ServicePlan<'_>, calm: &Queue) {
     let Ranges { workers, work, .. } = &mut plan.ranges;
     // The worse of what the model and the traces say, with the most work.
     let mut busiest = *calm;
     busiest.latency = calm.latency.max(service.figures.mean.as_secs_f64());
     busiest.wait -= (work.high - work.low) / 1e9;
-    if is_zonal {
-        let in_one_zone = (plan.replicas / ZONES).max(1);
-        busiest.rate *= f64::from(plan.replicas) / f64::from(in_one_zone);
-    }
     let is_sized = busiest.utilization(SIZED_WORKERS_MIN) >= SIZED_BUSY_MIN;
     let queueing = most_queueing(service, busiest.latency);
     let calls = || service.operations.iter().flat_map(|operation| &operation.calls);

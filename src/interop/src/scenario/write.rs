@@ -19,7 +19,7 @@ use crate::note::{Note, NoteKind};
 use crate::settings::{Autoscaler, DeclaredService, WebSockets};
 
 const REPLICAS_PER_HOST: u64 = 8;
-pub(super) const ZONES: u32 = 3;
+const ZONES: u32 = 3;
 /// The share of the cases with few workers. They must be tried, since they punish retries and hasty
 /// probes. But if every case had them, a large model would nearly always have a bottleneck. A review
 /// can miss harm in less than a fifth of its cases, so this is more.
@@ -146,6 +146,14 @@ fn write_rate(out: &mut Toml, key: &str, rate: &ScalingRate) {
         format!("{{ policies = [{}], select = {} }}", policies.join(", "), quoted(select)),
         "read",
     );
+}
+
+/// The zones of the cluster: the usual ones, or one for each replica that must have its own.
+pub(super) fn zones(plan: &Plan<'_>) -> u32 {
+    let is_spread = |service: &&ServicePlan<'_>| {
+        service.declared.is_some_and(|declared| declared.anti_affinity == Some(Domain::Zone))
+    };
+    plan.services.iter().filter(is_spread).map(|service| service.replicas).fold(ZONES, u32::max)
 }
 
 /// The nodes of a service with an anti-affinity: from just enough for its replicas, to enough for a
@@ -342,15 +350,10 @@ impl Writer<'_> {
         let Writer { out, plan, .. } = self;
         let replicas: u64 = plan.services.iter().map(|service| u64::from(service.replicas)).sum();
         out.table("[cluster]", "");
-        let mut zones = u64::from(ZONES);
+        let zones = u64::from(zones(plan));
         let mut nodes = replicas.div_ceil(REPLICAS_PER_HOST);
-        for service in &plan.services {
-            let Some([fewest, most]) = node_pool(service) else { continue };
+        for [_, most] in plan.services.iter().filter_map(node_pool) {
             nodes = nodes.max(most.into());
-            if service.declared.is_some_and(|declared| declared.anti_affinity == Some(Domain::Zone))
-            {
-                zones = zones.max(fewest.into());
-            }
         }
         out.set_with("zones", zones, "assumed");
         out.set_with("nodes", nodes.next_multiple_of(zones), "assumed");

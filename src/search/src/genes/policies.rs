@@ -1,5 +1,5 @@
-//! The uniform policies with which a search of many services begins. A timeout helps only beside a
-//! retry, and a retry only within the limit on attempts, so single mutations seldom find them.
+//! The uniform policies with which a search of many services begins. A timeout helps most beside a
+//! retry or ejection, and a retry needs fewer attempts, so single mutations seldom find them.
 
 use std::collections::BTreeSet;
 
@@ -43,11 +43,9 @@ impl Uniform<'_> {
 
         let after_timeouts = (!changes.is_empty()).then_some(Key::RetryTimeouts);
         for condition in [Key::RetryErrors].into_iter().chain(after_timeouts) {
-            for (gene, on) in self
-                .retried
-                .and_then(|calls| set(condition, calls, Value::Switch(true)))
-                .unwrap_or_default()
-            {
+            let switched =
+                self.retried.and_then(|calls| set(condition, calls, Value::Switch(true)));
+            for (gene, on) in switched.unwrap_or_default() {
                 changes.insert(gene, on);
                 changes.extend(two_attempts(space, gene));
             }
@@ -85,10 +83,10 @@ pub(crate) fn starts(space: &Space) -> BTreeSet<Changes> {
             candidates.extend([false, true].into_iter().filter_map(with));
         }
     }
-    for share in TIMEOUT_SHARES {
-        let timeout = space.policies.first().map(|calls| (calls, share * patience));
-        let without_retry = Uniform { retried: None, timeout, ejects: true };
-        candidates.extend(timeout.and_then(|_| without_retry.changes(space)));
+    if let Some(calls) = space.policies.first() {
+        for timeout in TIMEOUT_SHARES.map(|share| Some((calls, share * patience))) {
+            candidates.extend(Uniform { retried: None, timeout, ejects: true }.changes(space));
+        }
     }
     candidates
 }

@@ -48,7 +48,7 @@ pub(crate) const KNEE: &str = "knee";
 pub(crate) const WINNER: &str = "winner";
 /// The version of the search method. A search does not resume a folder of another version, so that
 /// folder keeps its result.
-pub(crate) const METHOD: u32 = 14;
+pub(crate) const METHOD: u32 = 15;
 /// The default number of search trials for each gene, and the least and most in all.
 const TRIALS_PER_GENE: u64 = 7;
 const TRIALS_MIN: u64 = 700;

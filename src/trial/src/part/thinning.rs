@@ -2,12 +2,13 @@
 //!
 //! No time changes, so timeouts, probes and faults keep their order, and requests that hang fill the
 //! workers as soon as at the real rate. But counts of errors take longer to reach, and a service
-//! keeps at least one worker, which hides the overload of a very small pool.
+//! with few workers and no fault keeps more than its share, which hides some overload.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use hms_machine::Bytes;
-use hms_scenario::model::{Arrivals, Fault, FaultKind, Scenario, Service, mean_queueing};
+use hms_scenario::model::{Arrivals, FaultKind, Scenario, Service, Target, mean_queueing};
 use hms_stack::overrides::Overrides;
 use hms_stack::{Configuration, Value, document};
 
@@ -22,6 +23,8 @@ const USER_RATE_MIN: f64 = 20.0;
 /// Few workers queue more than many that are as busy, and each wait keeps the callers busier too. So
 /// a service keeps enough of them to add at most this share to its latency.
 const QUEUEING_ADDED_MAX: f64 = 0.15;
+/// Rounding leaves the workers at most so busy outside a surge, unless they are busier at the real rate.
+const USUAL_BUSY_MAX: f64 = 0.85;
 /// A queue keeps room for so many calls that arrive together.
 const QUEUE_MIN: u32 = 12;
 /// A CPU limit keeps room for the work of so many requests a second. Less would hold up a single one
@@ -43,9 +46,18 @@ const LIMITS: [&str; 11] = [
     "rate_limit.rate",
 ];
 
-/// The factor by which a fault raises a load.
-fn surge_of(fault: &Fault) -> Option<f64> {
-    if let FaultKind::Surge { factor } = fault.kind { Some(factor) } else { None }
+/// The workers of each service that a case keeps busy at the height of its surges.
+fn busy_in_surges(case: &Scenario) -> Vec<f64> {
+    let mut peak = Cow::Borrowed(case);
+    for fault in &case.faults {
+        let FaultKind::Surge { factor } = fault.kind else { continue };
+        for (at, load) in peak.to_mut().loads.iter_mut().enumerate() {
+            if !matches!(fault.target, Target::Load(other) if other != at) {
+                load.arrivals.multiply(factor);
+            }
+        }
+    }
+    cost::busy_workers(&peak)
 }
 
 /// The divisor of the requests and of the workers; 1 is the real rate.
@@ -86,12 +98,13 @@ impl Thinning {
         }
         let mut scenario = Arc::unwrap_or_clone(trial.scenario);
         let faulty: Vec<usize> = scenario.faults.iter().filter_map(service_of).collect();
-        let surge = scenario.faults.iter().filter_map(surge_of).fold(1.0, f64::max);
-        for (at, busy) in cost::busy_workers(&scenario).into_iter().enumerate() {
+        let busy = cost::busy_workers(&scenario).into_iter().zip(busy_in_surges(&scenario));
+        for (at, (usual, most)) in busy.enumerate() {
             let service = &mut scenario.services[at];
-            // Spare workers would take up what a fault causes, or what a surge has too much of.
-            let busy = if faulty.contains(&at) { 0.0 } else { surge * busy };
-            self.thin_service(service, busy / f64::from(service.stated_replicas()));
+            // Spare workers would take up what a fault causes.
+            let busy = if faulty.contains(&at) { [0.0; 2] } else { [usual, most] };
+            let replicas = f64::from(service.stated_replicas());
+            self.thin_service(service, busy.map(|workers| workers / replicas));
         }
         for load in &mut scenario.loads {
             load.arrivals.multiply(self.divisor().recip());
@@ -118,11 +131,15 @@ impl Thinning {
         count.div_ceil(self.0)
     }
 
-    /// `busy` is the mean number of busy workers in one replica, which should not queue much more.
-    fn thin_service(self, service: &mut Service, busy: f64) {
-        let queueing_max = mean_queueing(service.workers, busy) + QUEUEING_ADDED_MAX;
-        let is_enough =
-            |workers: &u32| mean_queueing(*workers, busy / self.divisor()) <= queueing_max;
+    /// `usual` and `most` are the mean numbers of busy workers in one replica, before and in a surge. It
+    /// should not queue much more in the surge, and be overloaded only by that.
+    fn thin_service(self, service: &mut Service, [usual, most]: [f64; 2]) {
+        let queueing_max = mean_queueing(service.workers, most) + QUEUEING_ADDED_MAX;
+        let busy_max = USUAL_BUSY_MAX.max(usual / f64::from(service.workers));
+        let is_enough = |workers: &u32| {
+            mean_queueing(*workers, most / self.divisor()) <= queueing_max
+                && usual / self.divisor() <= busy_max * f64::from(*workers)
+        };
         let share = (f64::from(service.workers) / self.divisor()).round().max(1.0) as u32;
         service.workers = (share..service.workers).find(is_enough).unwrap_or(service.workers);
         service.queue = self.count(service.queue).max(service.queue.min(QUEUE_MIN));

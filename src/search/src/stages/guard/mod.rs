@@ -194,7 +194,7 @@ impl Run<'_> {
         let ending = self.within(Share::Gate, |run| {
             first(run)?;
 
-            // A repair is polished only once it has passed, so that there is one to fall back on.
+            // A small system's repair is polished once it has passed, so that there is one to fall back on.
             loop {
                 if run.passes_gate(&run.winner().clone(), Until::FirstObjection)? {
                     if !run.search_on()? {
@@ -323,7 +323,13 @@ impl Run<'_> {
         if starts.is_empty() || self.guard.only_drops() || !self.has_room_for_gate(Share::Gate, 1) {
             return Ok(());
         }
-        self.search.adopt(&mut self.trials, &starts, NO_GROWTH)?;
+
+        let allowance = self.allowance_before_gate(Share::Gate, 1);
+        let Run { search, trials, .. } = self;
+        let table = trials.table;
+        if table.within(allowance, || search.adopt(trials, &starts, NO_GROWTH))?.is_none() {
+            search.close_generation(trials);
+        }
         self.record()
     }
 
@@ -462,11 +468,11 @@ impl Run<'_> {
         // A part of the candidate is likelier to pass than a milder form, so the last rounds go to
         // those.
         let has_room = |rounds| self.has_room_for_gate(Share::Gate, rounds);
-        let is_polished =
+        let may_take_any_step =
             self.share == Share::Gate && self.plan.polish_trials() > 0 && !self.plan.is_sliced();
         let mending = if !has_room(1) || self.guard.only_drops() {
             Mending::OnlyDrop
-        } else if is_polished && has_room(ROUNDS_AFTER_ANY_STEP) {
+        } else if may_take_any_step && has_room(ROUNDS_AFTER_ANY_STEP) {
             Mending::AnyStep
         } else {
             Mending::SoftenOrDrop
