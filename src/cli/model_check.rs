@@ -38,7 +38,7 @@ pub(crate) fn render<'a>(check: &'a ModelCheck, rows: impl Iterator<Item = &'a R
     let style = match check.verdict() {
         Verdict::Matches => Style::Good,
         Verdict::Differs => Style::Bad,
-        Verdict::TooFewTraces => Style::Strong,
+        Verdict::TooFewTraces | Verdict::DamagedTraces => Style::Strong,
     };
     let mut text = format!(
         "{} (measured → simulated without faults, {})\n{}\n\n{}\n",

@@ -121,6 +121,8 @@ pub(crate) fn service(name: &str, replicas: u32) -> Service {
             wait: None,
             errors: Ratio::ZERO,
             idempotent: true,
+            is_stated_idempotent: false,
+            fixed: Vec::new(),
             traced: None,
             calls: Vec::new(),
         }],

@@ -438,6 +438,7 @@ impl<M: Machine> World<M> {
                 trace: trace_of_start(agent, start, tally.questions),
                 content: trace_of_start(agent, start, tally.questions),
                 root: 0,
+                is_covered: false,
                 priority: Priority(0),
                 deadline: kernel.now().saturating_add(policy.longest()),
                 poison: false,

@@ -53,6 +53,8 @@ pub(crate) struct NewCall {
     pub(super) content: u64,
     /// The trace id of the client's request for which it is made.
     pub(super) root: u64,
+    /// See [`Request::is_covered`].
+    pub(super) is_covered: bool,
     pub(super) priority: Priority,
     /// When the caller gives up, true time.
     pub(super) deadline: Instant,
@@ -73,6 +75,7 @@ pub(crate) struct CallState {
     pub(super) is_abandoned: bool,
     pub(super) optional: bool,
     root: u64,
+    is_covered: bool,
     poison: bool,
     token: Option<Token>,
     pub(super) started: Instant,
@@ -179,6 +182,7 @@ impl<M: Machine> World<M> {
             trace,
             content,
             root,
+            is_covered,
             priority,
             deadline,
             poison,
@@ -235,6 +239,7 @@ impl<M: Machine> World<M> {
             is_abandoned: false,
             optional,
             root,
+            is_covered,
             poison,
             token,
             started,
@@ -417,6 +422,7 @@ impl<M: Machine> World<M> {
             left: attempt.due.saturating_since(attempt.sent),
             root: call.root,
             is_write: !call.machine.spec().policy.idempotent,
+            is_covered: call.is_covered,
             poison: call.poison,
             token: call.token,
             ping: matches!(call.caller, Caller::Startup { .. }),

@@ -152,6 +152,7 @@ impl<M: Machine> World<M> {
             trace,
             content: trace,
             root: root_of(load, ordinal),
+            is_covered: false,
             priority: model.priority,
             deadline: now.saturating_add(model.deadline_of(operation)),
             poison,

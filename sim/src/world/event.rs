@@ -236,6 +236,8 @@ pub(crate) struct Request {
     pub(crate) root: u64,
     /// It must not be executed twice.
     pub(crate) is_write: bool,
+    /// It is made for an operation that is stated to be idempotent, so a repetition does no harm.
+    pub(crate) is_covered: bool,
     pub(crate) priority: Priority,
     /// Until its caller gives up, when it was sent.
     pub(crate) left: Duration,

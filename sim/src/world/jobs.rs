@@ -47,6 +47,8 @@ pub(crate) struct Job {
     /// Names the client's request for which it is made.
     pub(super) root: u64,
     is_write: bool,
+    /// Whether its operation, or one for which it is made, is stated to be idempotent.
+    is_covered: bool,
     /// What becomes of it after `deadline`.
     pub(super) abandoned: Abandoned,
     /// Its work has failed, which its caller learns only after its calls.
@@ -131,7 +133,8 @@ impl Job {
             trace: request.trace,
             content: request.content,
             root: request.root,
-            is_write: request.is_write,
+            is_write: request.is_write && !request.is_covered,
+            is_covered: request.is_covered,
             abandoned: Abandoned::Deadline,
             fails_late: false,
             operation: request.operation as usize,
@@ -198,6 +201,7 @@ impl Job {
             trace,
             content,
             root: self.root,
+            is_covered: self.is_covered,
             priority: self.priority,
             deadline,
             poison: false,
@@ -326,6 +330,9 @@ impl<M: Machine> World<M> {
         if self.jobs[key].is_write {
             self.note_write(key, kernel.now());
         }
+        let operations = &self.scenario.services[self.place(id).service.index()].operations;
+        let job = &mut self.jobs[key];
+        job.is_covered |= operations[job.operation].is_stated_idempotent;
         if self.work_fails(key) {
             // The unfavourable case for a retry: the writes further down have been executed.
             let service = self.place(id).service;

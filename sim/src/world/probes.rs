@@ -133,6 +133,7 @@ impl<M: Machine> World<M> {
             content: trace,
             root: trace,
             is_write: false,
+            is_covered: false,
             priority: Priority(0),
             left: Instant::MAX - now,
             poison: false,

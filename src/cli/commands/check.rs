@@ -131,6 +131,9 @@ fn check_against_traces(arguments: &Arguments) -> Result<(), Failure> {
             "the model differs: import these traces, or correct these services and calls"
                 .to_owned(),
         )),
+        Verdict::DamagedTraces => {
+            Err(Failure::Incomplete("damaged traces: mend what the warning names".to_owned()))
+        }
         Verdict::TooFewTraces => {
             Err(Failure::Incomplete("too few traces: export a longer period".to_owned()))
         }

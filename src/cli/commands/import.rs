@@ -146,7 +146,8 @@ fn head(outcome: &Outcome) -> Vec<String> {
     }
     let blockages = hms_trial::settings::blockages(outcome.inputs.scenario());
     let blocked = blockages.into_iter().next().map(|blockage| format!("Today, {blockage}."));
-    let advice = blocked.into_iter().chain(advice_on_probes(&outcome.inputs));
+    let advice =
+        outcome.writes.iter().cloned().chain(blocked).chain(advice_on_probes(&outcome.inputs));
     lines.extend(advice.map(|advice| output::visible(&advice).into_owned()));
     lines
 }

@@ -169,7 +169,7 @@ impl Inputs {
             .map(|(name, content)| SideFile { name, content })
             .collect::<Vec<_>>();
         let stack_text = hms_trial::render_stack(&stack);
-        let scenario_digest = ScenarioDigest::new(&text, &files);
+        let scenario_digest = ScenarioDigest::new(&text, &files, &document.scenario);
         let digest = scenario_digest.with_stack(&stack_text);
         Inputs {
             prepared: Arc::new(Prepared::new(Arc::new(document.scenario), stack)),
@@ -402,6 +402,8 @@ struct ScenarioDigest {
     overruled: Vec<u8>,
     /// For each autoscaler, the result of filling in its windows.
     behaviors: Vec<u8>,
+    /// The positions of [`Scenario::overruled_writes`].
+    covering: Vec<u8>,
 }
 
 fn add_part(hasher: &mut blake3::Hasher, part: &[u8]) {
@@ -410,7 +412,10 @@ fn add_part(hasher: &mut blake3::Hasher, part: &[u8]) {
 }
 
 impl ScenarioDigest {
-    fn new(scenario: &str, files: &[SideFile]) -> Self {
+    fn new(scenario: &str, files: &[SideFile], model: &Scenario) -> Self {
+        let covering = model.overruled_writes().into_iter();
+        let covering = covering.flat_map(|(service, operation)| [service.index(), operation]);
+        let covering = Vec::from_iter(covering.flat_map(|at| (at as u32).to_le_bytes()));
         let scenario: hms_scenario::file::Scenario =
             toml::from_str(scenario).expect("the scenario was parsed before");
         // The description, and the place where the stack came from, have no effect on the run.
@@ -429,7 +434,7 @@ impl ScenarioDigest {
             add_part(&mut hasher, file.name.as_bytes());
             add_part(&mut hasher, file.content.as_bytes());
         }
-        ScenarioDigest { hasher, stated, overruled, behaviors }
+        ScenarioDigest { hasher, stated, overruled, behaviors, covering }
     }
 
     /// Digest of what happens, apart from the seed. The scenario enters as its file types, so that
@@ -451,6 +456,11 @@ impl ScenarioDigest {
             add(b"behavior");
             add(behaviors);
         }
+        // And for those in which `idempotent = true` did not cover the calls of an operation.
+        if !self.covering.is_empty() && stack.contains("\nabort_on_close = ") {
+            add(b"covering");
+            add(&self.covering);
+        }
         hasher.finalize()
     }
 
@@ -459,7 +469,7 @@ impl ScenarioDigest {
         for part in [&self.stated, &self.overruled, &self.behaviors] {
             add_part(&mut hasher, part);
         }
-        hasher.finalize()
+        hasher.update(&self.covering).finalize()
     }
 }
 

@@ -25,7 +25,9 @@ use hms_search::Recommendation;
 use hms_settings::effects::OF_BACKOFF;
 use hms_stack::{Configuration, Value};
 use hms_trial::genes::unseen_load::UnseenLoad;
-use hms_trial::settings::{Scope, effective, repeated_writes, tunable, with_setting};
+use hms_trial::settings::{
+    Scope, effective, reads_left_out, repeated_writes, tunable, with_setting,
+};
 
 /// A scenario and its baseline for the exporters.
 pub(crate) struct Translation {
@@ -43,6 +45,8 @@ pub(crate) struct Effect {
     pub(crate) is_as_recommended: bool,
     /// The written settings that differ from those, in words.
     pub(crate) adjusted: Vec<String>,
+    /// Sentences on the reads that lack the retries which others gain.
+    pub(crate) reads_left_out: Vec<String>,
 }
 
 impl Translation {
@@ -128,7 +132,9 @@ impl Translation {
                 }
             }
         }
-        Ok(Effect { stack, is_as_recommended, adjusted })
+        let reads_left_out =
+            reads_left_out(inputs.stated_scenario(), [inputs.stack(), &recommended, &stack]);
+        Ok(Effect { stack, is_as_recommended, adjusted, reads_left_out })
     }
 
     /// The scopes of a stack file that a scope of the exporters stands for.

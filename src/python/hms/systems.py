@@ -18,7 +18,7 @@ class ModelCheck:
     """A scenario beside traces. A notebook shows its plot.
 
     Attributes:
-        verdict: "matches", "differs" or "too_few_traces".
+        verdict: "matches", "differs", "too_few_traces" or "damaged_traces".
         end_to_end: `measured` and `simulated` rate, p50, p95, p99 (in seconds) and errors, and in which it `differs`.
         services: The same for each service, by name.
         calls: `from`, `to`, the `measured` and `simulated` calls for each request, and whether that `differs`.

@@ -7,9 +7,12 @@ use std::sync::Arc;
 
 use hms_machine::format::compact;
 use hms_machine::listed;
+use hms_scenario::model::Scenario;
+use hms_stack::Configuration;
 use serde::{Deserialize, Serialize};
 
 use crate::Entry;
+use crate::settings::may_repeat_more;
 use crate::units::{percent, time_text};
 
 // These thresholds are a policy, chosen by hand. `docs/faults.md` states them to users, so change
@@ -38,7 +41,7 @@ const HARMFUL_ERRORS: f64 = 0.03;
 /// The share of the threshold for harm from which a rise in errors is *near harm*. A stress test tries
 /// only some faults on some seeds, and others often add the rest.
 const NEAR_HARM: f64 = 0.7;
-/// Any more duplicate writes do harm, beyond this share of the baseline's: the same number of them
+/// Any more duplicate writes of a new retry do harm, beyond this share of the baseline's: the same number of them
 /// gives a slightly different rate if a different number of requests has ended.
 const SAME_DUPLICATES: f64 = 0.01;
 
@@ -294,6 +297,8 @@ pub struct Paired {
     after: Vec<Arc<Impact>>,
     /// One for each case, with a mean of 1; empty if all count alike.
     weights: Vec<f64>,
+    /// Whether the second repeats writes under no further condition.
+    repeats_alike: bool,
 }
 
 /// The mean change of one figure at one entry.
@@ -311,6 +316,8 @@ pub struct Rise {
     pub by: f64,
     worse_from: f64,
     harm_from: f64,
+    /// Whether it is of duplicates that only chance can have added.
+    is_by_chance: bool,
 }
 
 impl Rise {
@@ -332,10 +339,11 @@ impl Rise {
         [Severity::Harm, Severity::Worse].into_iter().find(|severity| self.size(*severity) >= 1.0)
     }
 
-    /// Whether one case is proof enough: a collapse, or a duplicate write where there was none.
+    /// Whether one case is proof enough: a collapse, or a duplicate write of a new retry where there
+    /// was none.
     pub fn needs_no_test(&self) -> bool {
         self.figure == Figure::Collapse
-            || (self.figure == Figure::DuplicateWrites && self.before == 0.0)
+            || (self.figure == Figure::DuplicateWrites && self.before == 0.0 && !self.is_by_chance)
     }
 }
 
@@ -347,7 +355,7 @@ impl Paired {
         after: impl IntoIterator<Item = Arc<Impact>>,
     ) -> Paired {
         let (before, after) = before.into_iter().zip(after).unzip();
-        Paired { occasion, before, after, weights: Vec::new() }
+        Paired { occasion, before, after, weights: Vec::new(), repeats_alike: false }
     }
 
     /// The same for trials that may have failed. A case is left out if the first has no result, and
@@ -370,6 +378,17 @@ impl Paired {
     pub fn weighted(self, weights: Vec<f64>) -> Paired {
         let usual = weights.iter().sum::<f64>() / weights.len() as f64;
         Paired { weights: weights.into_iter().map(|weight| weight / usual).collect(), ..self }
+    }
+
+    /// Judges duplicate writes by their cause. Unless `after` [may repeat more](may_repeat_more), a few
+    /// more are chance: another balancer sends other writes to a replica that dies. They then have to
+    /// be worse, and significant.
+    #[must_use]
+    pub fn caused_by(self, scenario: &Scenario, [before, after]: [&Configuration; 2]) -> Paired {
+        let has_duplicates =
+            |impact: &Arc<Impact>| impact.entries.iter().any(|entry| entry.duplicate_writes > 0.0);
+        let is_asked = self.before.iter().chain(&self.after).any(has_duplicates);
+        Paired { repeats_alike: is_asked && !may_repeat_more(scenario, before, after), ..self }
     }
 
     /// One collapse is harm, however rare its case is.
@@ -396,14 +415,21 @@ impl Paired {
     /// Their mean.
     pub fn rise(&self, figure: Figure, entry: usize) -> Rise {
         let before = self.mean(figure, &self.before, entry);
+        let worse_from = figure.worse_from(self.occasion, before);
+        let is_by_chance = figure == Figure::DuplicateWrites && self.repeats_alike;
         Rise {
             figure,
             entry,
             before,
             after: self.mean(figure, &self.after, entry),
             by: self.rises(figure, entry).iter().sum::<f64>() / self.cases().max(1) as f64,
-            worse_from: figure.worse_from(self.occasion, before),
-            harm_from: figure.harm_from(before, self.cases()),
+            worse_from,
+            harm_from: if is_by_chance {
+                worse_from
+            } else {
+                figure.harm_from(before, self.cases())
+            },
+            is_by_chance,
         }
     }
 

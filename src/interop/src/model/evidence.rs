@@ -19,6 +19,7 @@ pub(crate) enum Access {
     ReadingStatement,
     Lookup,
     SettingStatement,
+    EnsuringStatement,
     CacheFill,
     SafeMethod(&'static str),
     #[default]
@@ -42,6 +43,7 @@ impl Access {
             Access::ReadingName => "the verb in its name",
             Access::ReadingStatement | Access::Lookup => "its statement only reads",
             Access::SettingStatement => "it sets a value, which is safe to repeat",
+            Access::EnsuringStatement => "its insert does nothing on a conflict",
             Access::CacheFill => "it follows a lookup, so it fills a cache",
             Access::StoresValue => "it stores a value without a lookup before it",
             Access::SafeMethod(method) | Access::UnsafeMethod(method) => method,
@@ -168,7 +170,8 @@ impl Evidence {
         let statement =
             exchange.statement.or_else(|| Effect::of_driver_name(name).filter(|_| is_store));
         let access = match (statement, procedure, method) {
-            (Some(Effect::Writes), _, _) => Access::WritingStatement,
+            (Some(Effect::Inserts | Effect::Writes), _, _) => Access::WritingStatement,
+            (Some(Effect::Ensures), _, _) => Access::EnsuringStatement,
             (Some(Effect::Reads), _, _) => Access::ReadingStatement,
             (Some(Effect::LooksUp), _, _) => Access::Lookup,
             (Some(Effect::Sets), _, _) if exchange.may_be_key_value(spans.name(exchange.peer)) => {

@@ -11,16 +11,18 @@
 //! - Getting a connection is no call, but shows the size of a pool.
 //! - Errors count where they began. A 4xx response other than 408 and 429, or a gRPC code such as
 //!   `NOT_FOUND`, is no failure.
-//! - Health checks and duplicate spans are left out. Spans without their parent count as load if
+//! - Health checks and duplicate spans are left out, also those of a second library. Spans without their parent count as load if
 //!   they are at least 5 % of their service's requests. A call that closes a cycle counts for its
 //!   caller. Clock skew changes no duration.
 //! - The load is constant, and measured times do not depend on it, except under a CPU limit.
 
 mod backends;
+mod backlog;
 mod bursts;
 mod clock;
 mod concurrency;
 mod consumers;
+mod damage;
 mod evidence;
 mod gateways;
 mod identity;
@@ -38,6 +40,7 @@ mod streams;
 pub(crate) mod tests;
 mod throttling;
 mod times;
+mod twins;
 mod visits;
 
 use hms_machine::Duration;
@@ -46,6 +49,7 @@ use hms_machine::sort::SharedSort;
 use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_machine::statistics::average;
 
+pub(crate) use self::backlog::Backlog;
 pub(crate) use self::concurrency::Concurrency;
 pub(crate) use self::evidence::Access;
 pub(crate) use self::evidence::request_line;
@@ -121,6 +125,8 @@ pub struct Service {
     /// The median time within its own spans and outside its calls; ns.
     pub(crate) time_inside: f64,
     pub(crate) concurrency: Concurrency,
+    /// The queue in front of its spans, if they show one.
+    pub(crate) backlog: Option<Backlog>,
     pub(crate) connection_pools: Vec<ConnectionPool>,
     /// Most traced requests in progress at once, as their callers saw them.
     pub(crate) peak: u32,
@@ -282,9 +288,12 @@ pub fn measure(mut spans: Spans) -> Result<Model, BadInput> {
         )
     })?;
     let gateways = gateways::remove(&mut spans);
+    let twins = twins::remove(&mut spans);
     let requests = Requests::new(std::mem::take(&mut spans.list));
     let mut visits = Visits::new(&requests, &mut spans);
     let mut notes = report::inputs(&spans, &requests, &visits);
+    notes.extend(damage::warnings(&requests, &spans));
+    notes.extend(twins);
     drop(requests);
     if visits.entries == 0 {
         let cause = "the traces have only health checks, or spans without a time or a root";
@@ -295,6 +304,7 @@ pub fn measure(mut spans: Spans) -> Result<Model, BadInput> {
         return Err(bad(cause, "export a part of the system; a service's name must not be an id"));
     }
     let periods = periods::choose(&mut visits, &spans, &mut notes);
+    visits.backlogs = backlog::find(&mut visits);
     let (services, targets) = fit_services(&visits, &spans);
     let entries = &visits.list[..visits.entries];
     let lone_streams = (visits.streams.iter())

@@ -33,6 +33,8 @@ pub(super) struct Request {
     pub(super) outer: u32,
     /// The span whose name says most: a router's `GET` often has a `GET /cart` inside.
     pub(super) named_by: u32,
+    /// The longest of its span and the internal spans of its inside.
+    pub(super) longest: u32,
     /// Whether a span of its inside, which is no call, has a statement that writes.
     pub(super) writes_inside: bool,
     /// Its calls, as positions in the list of requests, in order of their start.
@@ -167,7 +169,15 @@ impl Requests {
 
 impl Request {
     fn new(origin: Origin, span: u32, outer: u32) -> Request {
-        Request { origin, span, outer, named_by: span, writes_inside: false, calls: 0..0 }
+        Request {
+            origin,
+            span,
+            outer,
+            named_by: span,
+            longest: span,
+            writes_inside: false,
+            calls: 0..0,
+        }
     }
 }
 
@@ -231,6 +241,10 @@ impl<'a> Trace<'a> {
             *reached += 1;
             let span = self.span(position);
             let children = self.children(position);
+            let is_internal = !span.kind.is_outgoing() && !span.is_detached();
+            if is_internal && span.duration > self.span(request.longest).duration {
+                request.longest = position;
+            }
             let is_call = span.kind.is_outgoing() && !span.gets_connection();
             let is_leaf = children.iter().all(|&(_, child)| {
                 self.span(child).gets_connection() && self.span(child).service == span.service

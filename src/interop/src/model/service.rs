@@ -110,6 +110,7 @@ pub(super) fn fit(
     let visits = || sorted.visits[..sorted.requests].iter();
     let shown = || visits().map(|visit| &evidence[visit.evidence as usize]);
     let concurrency = Concurrency::of(&sorted.visits[..sorted.requests]);
+    let outside = all.backlogs.get(&name).map_or(0, |backlog| backlog.outside);
     Service {
         name: names.name(name).to_owned(),
         role,
@@ -119,10 +120,11 @@ pub(super) fn fit(
         error_status: evidence::error_status(shown(), role),
         replicas: identity::replicas(&sorted.visits[..sorted.requests], &concurrency),
         concurrency,
+        backlog: all.backlogs.get(&name).copied(),
         connection_pools: pools::fit(&sorted.visits[..sorted.requests], &all.leases, names),
         figures: Figures::new(visits().map(|visit| (visit.duration, visit.has_failed))),
         time_inside: quantile(&mut inside, 0.5),
-        peak: most_at_once(visits().map(|visit| (visit.sent, visit.duration))),
+        peak: most_at_once(visits().map(|visit| (visit.sent, visit.duration - outside))),
         streams: all.streams.get(&name).cloned(),
         operations,
         bursts,

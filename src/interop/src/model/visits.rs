@@ -12,7 +12,7 @@ use super::evidence::{self, Access, Evidence};
 use super::order::callers_first;
 use super::pools::{self, Lease};
 use super::requests::{Origin, Request, Requests};
-use super::{Role, clock, identity, operations, streams};
+use super::{Backlog, Role, clock, identity, operations, streams};
 use crate::settings::names::Names;
 use crate::traces::{Instance, Kind, Outcome, Span, Spans, Symbol, System};
 
@@ -64,6 +64,7 @@ pub(super) struct Visits {
     pub(super) entries: usize,
     pub(super) evidence: Vec<Evidence>,
     pub(super) leases: Vec<Lease>,
+    pub(super) backlogs: SortedMap<Symbol, Backlog>,
     /// The streams, which are no visits, by service.
     pub(super) streams: SortedMap<Symbol, streams::Streams>,
     /// Every service that is visited; callers first.

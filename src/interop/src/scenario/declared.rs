@@ -319,6 +319,7 @@ fn service(name: &str, methods: Option<&SortedSet<&str>>) -> Service {
         peak: 0,
         streams: None,
         concurrency: Concurrency::default(),
+        backlog: None,
         connection_pools: Vec::new(),
         time_inside: OWN_TIME_MEDIAN / 5.0,
         operations,

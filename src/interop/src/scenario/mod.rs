@@ -123,6 +123,8 @@ pub struct Import {
     /// What was measured, read, assumed and ignored, in this order; what is about the whole
     /// system first.
     pub notes: Vec<Note>,
+    /// A sentence on the share of the requests that count as writes; `None` without traces.
+    pub writes: Option<String>,
 }
 
 /// Writes the scenario and the baseline of a system.
@@ -169,7 +171,12 @@ pub fn import(
     let direct = direct::callees(model, &settings.systems, &joined, &mut notes);
     let stack = stack::write(settings, &joined, &direct, &mut notes);
     notes.0.shared_sort_by_key(|note| (note.kind, note.place.is_some()));
-    Ok(Import { scenario, stack, notes: notes.0 })
+    Ok(Import {
+        scenario,
+        stack,
+        notes: notes.0,
+        writes: writes::summary(model, &plan.called_writes),
+    })
 }
 
 /// Names each load differently from every service, since an override's `from` can mean either.

@@ -6,7 +6,7 @@ use hms_machine::sorted::SortedSet;
 
 use super::plan::{CORES_MIN, Plan, ServicePlan};
 use super::ranges::{Range, mean_latencies, percentages};
-use super::text::number;
+use super::text::{self, number};
 use super::work::Work;
 use super::{Notes, Options, connections};
 use crate::model::{Model, QUOTA_PERIOD, Role, Service};
@@ -30,6 +30,8 @@ const LARGE_POOL_MIN: u32 = 10;
 /// if that is more. Both were chosen by hand; `tests/cli/bookshop.rs` checks them on gunicorn.
 const SMALL_POOL_MAX: u32 = 16;
 const SMALL_POOL_HEADROOM: f64 = 2.0;
+/// The defaults of uWSGI's `--listen` and of gunicorn's `--backlog`.
+const BACKLOG: [u32; 2] = [100, 2_048];
 
 /// Sets the measured work. It comes before the ranges, since it leaves less time for queueing.
 pub(super) fn set_work(plan: &mut Plan<'_>, model: &Model, usage: &Usage, notes: &mut Notes) {
@@ -113,6 +115,7 @@ pub(super) fn ranges(
     let busy_ends: Vec<u32> = plan.services.iter().map(|plan| plan.ranges.workers.low).collect();
     fit_runtimes(plan, model);
     set_worker_processes(plan, model, notes);
+    set_backlogs(plan, model, notes);
     let processes = set_pools(plan, model, &settings.pools, notes);
     let hikari = hikari_sizes(plan, model, settings, notes);
     let known = |index: usize| connections::Known {
@@ -206,11 +209,45 @@ fn set_worker_processes(plan: &mut Plan<'_>, model: &Model, notes: &mut Notes) {
             let all = workers * plan.replicas;
             let source = format!("inferred: {all} processes, each with one request at a time");
             plan.ranges.workers = Range::new([workers; 2], source);
+            assume_backlog(plan);
             found.push(format!("{} {workers}", service.name));
         }
     }
     let heading = "`workers` of a replica, from processes that serve one request at a time";
     notes.list(NoteKind::Measured, heading, &found);
+}
+
+/// Sets the workers and the queue of the servers whose spans show handovers.
+fn set_backlogs(plan: &mut Plan<'_>, model: &Model, notes: &mut Notes) {
+    let mut found = Vec::new();
+    let mut carried = f64::INFINITY;
+    for (service, plan) in model.services.iter().zip(&mut plan.services) {
+        let Some((backlog, calm)) = service.backlog.zip(plan.calm) else { continue };
+        assume_backlog(plan);
+        // Spans that do not tell the replicas apart show their workers together.
+        let in_all = backlog.workers.map(|workers| workers * backlog.servers);
+        let workers = in_all.filter(|all| all.is_multiple_of(plan.replicas));
+        let Some(workers) = workers.map(|all| all / plan.replicas) else { continue };
+        if workers >= calm.fewest_possible_workers() {
+            let source = "measured: no more requests overlap, and many begin just as another ends";
+            plan.ranges.workers = Range::new([workers; 2], source);
+            carried = carried.min(ASSUMED_BUSY_MAX / calm.utilization(workers));
+            let outside = text::time(backlog.outside as f64).replace('"', "");
+            found.push(format!("{} {workers} ({outside} outside each span)", service.name));
+        }
+    }
+    for peak in plan.peaks.iter_mut().filter(|peak| peak.source.starts_with("assumed")) {
+        peak.high = peak.high.min((20.0 * carried).floor() / 20.0).max(1.0);
+    }
+    let heading = "`workers` of a replica, from requests that begin as another ends";
+    notes.list(NoteKind::Measured, heading, &found);
+}
+
+fn assume_backlog(plan: &mut ServicePlan<'_>) {
+    if plan.wire.protocol != Some(Protocol::Grpc) {
+        plan.has_backlog = true;
+        plan.ranges.queue = Range::new(BACKLOG, "assumed: from uWSGI's backlog to gunicorn's");
+    }
 }
 
 /// Returns the processes of each service whose workers it has set.
@@ -311,6 +348,7 @@ fn set_pool(plan: &mut ServicePlan<'_>, pool: &Pool, latency: f64) -> Result<(),
     }
     let source = format!("read: {}, {}", pool.server, pool.place);
     plan.ranges.workers = Range::new([pool.workers; 2], &source);
+    plan.has_backlog |= matches!(pool.server, "gunicorn" | "uWSGI");
     if let Some(queue) = pool.queue {
         plan.ranges.queue = Range::new([queue; 2], source);
     }

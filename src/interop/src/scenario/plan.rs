@@ -88,6 +88,8 @@ pub(super) struct ServicePlan<'a> {
     /// The queueing model of a replica under the traced load. `ranges::widen` sets it if the traces
     /// tell a rate.
     pub(super) calm: Option<Queue>,
+    /// Whether requests wait in the backlog of a socket for workers that take one at a time.
+    pub(super) has_backlog: bool,
     /// Most requests in progress at once, traced or not.
     pub(super) peak: u32,
     /// The calls to it that one request of a user causes; at least 1.
@@ -392,6 +394,7 @@ fn plan_service<'a>(
         replicas_source,
         ranges: Ranges::ample(workers as u32, work.max(1_000.0)),
         calm: None,
+        has_backlog: false,
         peak: if options.sampling < 1.0 { service.peak.max(likely_peak) } else { service.peak },
         batch,
         measured_work: None,

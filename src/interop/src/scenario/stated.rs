@@ -179,6 +179,7 @@ pub(super) fn outline(scenario: &Scenario) -> Model {
         peak: 0,
         streams: None,
         concurrency: Concurrency::default(),
+        backlog: None,
         connection_pools: Vec::new(),
         time_inside: 0.0,
         operations: service.operations.iter().map(operation).collect(),

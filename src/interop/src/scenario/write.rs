@@ -43,18 +43,29 @@ const REQUESTS_PER_CUT: usize = 1_000;
 /// Writes what calm traces cannot show of a server.
 fn write_behaviour(out: &mut Toml, plan: &ServicePlan<'_>, has_workloads: bool) {
     plan.ranges.queue.write(out, "queue", |length| length.to_string());
-    out.set_with("abandoned", r#"["continue", "deadline", "cancel"]"#, "assumed");
+    if plan.has_backlog {
+        out.set_with(
+            "abandoned",
+            quoted("continue"),
+            "inferred: it serves all that is in its backlog",
+        );
+    } else {
+        out.set_with("abandoned", r#"["continue", "deadline", "cancel"]"#, "assumed");
+    }
     if !plan.is_external {
         plan.ranges.startup.write(out, "startup", text::time);
         plan.ranges.allowances.write(out, has_workloads);
     }
 }
 
-fn write_traced(out: &mut Toml, plan: &ServicePlan<'_>) {
+fn write_traced(out: &mut Toml, service: &Service, plan: &ServicePlan<'_>) {
     let ServicePlan { rate, replicas, peak, .. } = *plan;
     let mut keys = format!("rate = \"{}/s\", replicas = {replicas}, peak = {peak}", number(rate));
     if plan.throttled.is_none() {
         keys += &format!(", work = {}", text::time(plan.ranges.work.low));
+    }
+    if service.backlog.is_some() {
+        keys += ", includes_queue = false";
     }
     out.set("traced", format!("{{ {keys} }}"));
 }
@@ -249,8 +260,8 @@ fn write_route(out: &mut Toml, operation: &Operation, protocol: Option<Protocol>
     }
 }
 
-/// Writes whether an operation is a write. One that only calls a write is not marked as one, so
-/// that it follows when the user overrules the callee.
+/// Writes whether an operation is a write. One with calls gets no key where it needs none: it then
+/// follows its callees, while `idempotent = true` would overrule them.
 fn write_access(
     out: &mut Toml,
     operation: &Operation,
@@ -258,17 +269,16 @@ fn write_access(
     plan: &ServicePlan<'_>,
 ) {
     let access = operation.access;
+    let is_post = method_and_path(&operation.name).0 == Some("POST")
+        || (operation.method == Some("POST") && plan.wire.protocol != Some(Protocol::Grpc));
     if let Some(write) = called_write {
-        out.comment(&format!("A write only because it calls {write}."));
-        // Without the key, a POST would be a write by itself.
-        let is_post = method_and_path(&operation.name).0 == Some("POST")
-            || (operation.method == Some("POST") && plan.wire.protocol != Some(Protocol::Grpc));
-        if !is_post {
-            return;
-        }
+        out.comment(&format!("A write since it calls {write}; `idempotent = true` overrules."));
+    } else if access.is_write() || is_post || operation.calls.is_empty() {
+        let source = if access == Access::NoEvidence { "assumed: " } else { "" };
+        out.set_with("idempotent", !access.is_write(), &format!("{source}{}", access.reason()));
+    } else {
+        out.comment(&format!("A read ({}), as long as its calls are.", access.reason()));
     }
-    let source = if access == Access::NoEvidence { "assumed: " } else { "" };
-    out.set_with("idempotent", !access.is_write(), &format!("{source}{}", access.reason()));
 }
 
 pub(super) struct Writer<'a> {
@@ -479,7 +489,7 @@ impl Writer<'_> {
             write_behaviour(out, plan, self.has_workloads);
         }
         if self.model.window.is_some() && service.figures.requests > 0 {
-            write_traced(out, plan);
+            write_traced(out, service, plan);
         }
         write_streams(out, service, plan, notes);
         if let Some(cores) = plan.declared.and_then(|declared| declared.cpu_limit) {

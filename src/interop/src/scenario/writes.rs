@@ -1,11 +1,19 @@
 //! Finds the operations that call a write, and reports which operations are taken for writes.
 
+use std::cmp::Reverse;
+
+use hms_machine::format::percent;
 use hms_machine::protocol::operation_of;
+use hms_machine::sort::SharedSort;
 use hms_machine::sorted::{SortedMap, SortedSet};
 
 use super::Notes;
+use super::text::one_line;
 use crate::model::{Access, Model, Target};
 use crate::note::NoteKind;
+
+/// The summary names so many reasons for writes.
+const REASONS_NAMED: usize = 2;
 
 /// For each operation that would be a read, a write that it calls, itself or through others.
 pub(super) fn called_writes(model: &Model) -> SortedMap<Target, Target> {
@@ -30,6 +38,56 @@ pub(super) fn called_writes(model: &Model) -> SortedMap<Target, Target> {
 /// An operation with its service.
 pub(super) fn label(model: &Model, target: Target) -> String {
     format!("{} {}", model.services[target.service].name, model.operation(target).name)
+}
+
+/// Which share of the users' requests are writes, and why; `None` without traces.
+pub(super) fn summary(model: &Model, called: &SortedMap<Target, Target>) -> Option<String> {
+    let all = Some(model.figures.requests).filter(|count| *count > 0)?;
+    let mut by_reason: SortedMap<String, usize> = SortedMap::new();
+    for load in &model.loads {
+        for (&operation, &requests) in &load.mix {
+            let target = Target { service: load.service, operation };
+            let own = model.operation(target);
+            let name = operation_of(&own.name);
+            let reason = match (own.access, called.get(&target)) {
+                (_, Some(write)) => {
+                    format!("since {name} calls {}", operation_of(&label(model, *write)))
+                }
+                (Access::UnsafeMethod(_), None) => "by their method".to_owned(),
+                (Access::NoEvidence, None) => "since nothing shows that they only read".to_owned(),
+                (access, None) if access.is_write() => format!("as {name} ({})", access.reason()),
+                (_, None) => continue,
+            };
+            *by_reason.entry(reason).or_default() += requests;
+        }
+    }
+
+    let share = |requests: usize| match 100 * requests < all {
+        true => "under 1 %".to_owned(),
+        false => percent(requests as f64 / all as f64, 0),
+    };
+    let mut reasons = Vec::from_iter(by_reason);
+    reasons.shared_sort_by_key(|(_, requests)| Reverse(*requests));
+    let writes = reasons.iter().map(|(_, requests)| requests).sum();
+    if writes == 0 {
+        return Some("No request counts as a write, so all may be retried.".to_owned());
+    }
+    let others = reasons.split_off(reasons.len().min(REASONS_NAMED));
+    if !others.is_empty() {
+        reasons.push(("others".to_owned(), others.iter().map(|(_, requests)| requests).sum()));
+    }
+    let reasons = match &reasons[..] {
+        [(only, _)] => format!(", {only}"),
+        _ => {
+            let parts =
+                reasons.iter().map(|(reason, requests)| format!("{} {reason}", share(*requests)));
+            format!(": {}", Vec::from_iter(parts).join(", "))
+        }
+    };
+    Some(one_line(&format!(
+        "Writes get no further retries. They are {} of the requests{reasons}.",
+        share(writes)
+    )))
 }
 
 /// The lists of the report, in their order.
@@ -81,7 +139,10 @@ pub(super) fn report(model: &Model, called: &SortedMap<Target, Target>, notes: &
                 "writes, since nothing shows that they only read (`idempotent = true` overrules)",
             ),
             Decision::Write => (NoteKind::Measured, "writes (`idempotent = true` overrules)"),
-            Decision::CallsWrite => (NoteKind::Measured, "writes only because they call one"),
+            Decision::CallsWrite => (
+                NoteKind::Measured,
+                "writes only because they call one (`idempotent = true` overrules)",
+            ),
             Decision::Read => (NoteKind::Measured, "reads (`idempotent = false` overrules)"),
         };
         notes.list(kind, heading, &items);

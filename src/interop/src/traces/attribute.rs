@@ -435,7 +435,7 @@ impl Draft {
             Some(Outcome::ClientError) => self.span.flags.set(Flags::CLIENT_ERROR),
             Some(Outcome::Succeeded | Outcome::Error) | None => {}
         }
-        if self.exchange.statement == Some(Effect::Writes) {
+        if self.exchange.statement.is_some_and(Effect::writes) {
             self.span.flags.set(Flags::WRITING_STATEMENT);
         }
         if self.has_health_path && may_be_probe(spans.name(self.span.name), &self.exchange, spans) {

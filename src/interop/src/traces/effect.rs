@@ -14,6 +14,10 @@ pub(crate) enum Effect {
     /// Sets a variable of the connection, or the value of a key. Only the calls before it can tell
     /// whether the latter fills a cache.
     Sets,
+    /// Only the verb `INSERT` is known, as from a span's name. It writes, unless its statement ensures.
+    Inserts,
+    /// Inserts a row only if that is missing, so that a second run changes nothing.
+    Ensures,
     Writes,
 }
 
@@ -92,11 +96,43 @@ pub(super) fn is_sql_setting(statement: &str) -> bool {
     words.next().is_some_and(|verb| is_among(verb, "set")) && words.take(3).any(is_sql)
 }
 
+/// Whether all that a statement writes are inserts that do nothing on a conflict.
+fn only_ensures(statement: &str) -> bool {
+    let words = Vec::from_iter(tokens(statement).map(str::to_ascii_lowercase));
+    let count = |phrase: &[&str]| words.windows(phrase.len()).filter(|own| *own == phrase).count();
+    let inserts = count(&["insert"]);
+    let guarded = count(&["on", "conflict"]).min(count(&["do", "nothing"]))
+        + count(&["insert", "ignore"])
+        + count(&["insert", "or", "ignore"]);
+
+    let is_other_write =
+        |word: &String| is_among(word, WRITING_CLAUSES) && !is_among(word, "insert into");
+    let mut verbs = statement.split(';').filter_map(|command| tokens(command).next());
+    guarded >= inserts.max(count(&["into"])).max(1)
+        && !words.iter().any(is_other_write)
+        && verbs.all(|verb| is_among(verb, "insert with") || is_among(verb, SESSION_COMMANDS))
+}
+
 impl Effect {
+    /// Whether a second run may change data again.
+    pub(crate) fn writes(self) -> bool {
+        matches!(self, Effect::Inserts | Effect::Writes)
+    }
+
     /// That of SQL, or of commands of Redis or MongoDB; `None` if the verb is not known.
     pub(crate) fn of_statement(statement: &str) -> Option<Effect> {
         let statement = without_leading_comments(statement);
         let verb = tokens(statement).next()?;
+        let is_insert = is_among(verb, "insert");
+        if (is_insert || is_among(verb, "with begin")) && only_ensures(statement) {
+            return Some(Effect::Ensures);
+        }
+        if is_insert
+            && !statement.contains('(')
+            && !tokens(statement).any(|word| is_among(word, "into"))
+        {
+            return Some(Effect::Inserts);
+        }
         let is_harmless = |verb: &str| {
             [SQL_READS, COMMAND_READS, SESSION_COMMANDS, SETTING_COMMANDS]
                 .iter()
@@ -206,6 +242,31 @@ mod tests {
             r#"{"aggregate": "a", "pipeline": [{"$out": "b"}]}"#,
         ] {
             assert_eq!(Effect::of_statement(writing), Some(Effect::Writes), "{writing}");
+        }
+    }
+
+    #[test]
+    fn an_insert_is_no_write_if_all_of_it_does_nothing_on_a_conflict() {
+        for ensuring in [
+            "INSERT INTO t (a) VALUES ($1) ON CONFLICT DO NOTHING",
+            "insert into t values (1) on conflict (a, b) do nothing returning a;",
+            "WITH a AS (INSERT INTO t VALUES (1) ON CONFLICT (a) DO NOTHING) SELECT * FROM t",
+            "INSERT IGNORE INTO t VALUES (1)",
+            "INSERT OR IGNORE INTO t VALUES (1)",
+        ] {
+            let with_name = Effect::of_statement(ensuring).max(Effect::of_sql_name("INSERT shop"));
+            assert_eq!(with_name, Some(Effect::Ensures), "{ensuring}");
+        }
+        for writing in [
+            "INSERT",
+            "INSERT INTO t VALUES ('on conflict do nothing')",
+            "INSERT INTO t VALUES (1) ON CONFLICT (a) DO UPDATE SET n = t.n + 1",
+            "INSERT INTO t VALUES (nextval('s')) ON CONFLICT DO NOTHING",
+            "INSERT INTO t VALUES (1) ON CONFLICT DO NOTHING; INSERT INTO log VALUES (1)",
+            "INSERT INTO t VALUES (1) ON CONFLICT DO NOTHING; SELECT charge(7)",
+            "WITH a AS (DELETE FROM t) INSERT INTO u VALUES (1) ON CONFLICT DO NOTHING",
+        ] {
+            assert!(Effect::of_statement(writing).unwrap().writes(), "{writing}");
         }
     }
 

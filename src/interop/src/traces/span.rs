@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Flaw;
 use super::exchange::Exchange;
 use super::runtime::Runtime;
 use super::table::TableFacts;
+use super::{Flaw, System};
 use crate::label::is_among;
 
 /// Most spans of one import. They take about 3 GB.
@@ -214,6 +214,12 @@ impl Spans {
     /// The number of spans that were read, with duplicates and those without times.
     pub fn seen(&self) -> usize {
         self.list.len() + self.untimed
+    }
+
+    /// Whether a span is a call of a database or a cache.
+    pub(crate) fn is_query(&self, span: &Span) -> bool {
+        let is_store = matches!(self.exchange(span).system, Some(System::Store | System::TcpStore));
+        span.kind == Kind::Client && is_store && !span.gets_connection()
     }
 
     /// Whether a span is in a namespace or an environment of this name.

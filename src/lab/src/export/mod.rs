@@ -307,6 +307,8 @@ pub fn draft(
         return Err(Error::Worse { headlines: vec![headline], omitted });
     }
 
+    effect.reads_left_out.into_iter().for_each(|sentence| written.remark(sentence));
+
     Ok(Draft {
         text,
         files,

@@ -6,9 +6,10 @@
 use hms_inputs::Inputs;
 use hms_interop::note::{Note, NoteKind};
 use hms_interop::scenario::Import;
-use hms_interop::settings::{self, Call, Request, Scope, Setting, System, Value};
+use hms_interop::settings::{self, Call, Request, Scope, Setting, System, Unsupported, Value};
 use hms_interop::source::Source;
 use hms_machine::Duration;
+use hms_machine::protocol::operation_of;
 use hms_machine::sorted::SortedMap;
 use hms_scenario::model::Fixed;
 use hms_settings::Key;
@@ -25,7 +26,7 @@ const KINDS: [(&str, &str, Sample); 3] = [
     ("retries", Key::RetryErrors.name(), retries_of_reads),
 ];
 
-/// Adds `fixed` to the services that need it, and a note with the reason. Returns whether any does.
+/// Adds `fixed` to the services and operations that need it, and a note with the reason. Returns whether any does.
 pub(super) fn mark(texts: &mut Import, inputs: &Inputs, system: System, files: &[Source]) -> bool {
     let translation = Translation::new(inputs);
     let unchanged = translation.request(&[], files);
@@ -52,17 +53,78 @@ pub(super) fn mark(texts: &mut Import, inputs: &Inputs, system: System, files: &
         }
     }
     let services = inputs.scenario().services.iter().enumerate();
-    let keys = Vec::from_iter(services.filter_map(|(index, service)| {
+    let mut keys = Vec::from_iter(services.filter_map(|(index, service)| {
         let mut kinds = fixed.get(service.name.as_str())?.clone();
         kinds.extend(service.fixed.contains(&Fixed::Replicas).then_some("replicas"));
         Some((format!("service[{index}].fixed"), format!("{kinds:?}")))
     }));
+    keys.extend(fixed_reads(texts, inputs, system, unchanged, &fixed));
     if keys.is_empty() {
         return false;
     }
     texts.scenario = hms_scenario::apply_overrides(&texts.scenario, &keys)
         .expect("the scenario is valid, and has these services");
     true
+}
+
+/// The keys that mark the reads which cannot get the retries that others of their service can.
+fn fixed_reads(
+    texts: &mut Import,
+    inputs: &Inputs,
+    system: System,
+    unchanged: Request<'_>,
+    fixed: &SortedMap<&str, Vec<&str>>,
+) -> Vec<(String, String)> {
+    let key = Key::RetryErrors.name();
+    let is_open = |to: &str| fixed.get(to).is_none_or(|kinds| kinds[..] == ["balancing"]);
+    let mut by_callee = callees(system, unchanged, key);
+    by_callee.retain(|to, _| is_open(to));
+    let changes = by_callee.values().flat_map(|calls| retries_of_reads(system, &unchanged, calls));
+    let changes = Vec::from_iter(changes);
+    let export = settings::export(system, &Request { changes: &changes, ..unchanged });
+
+    let mut keys = Vec::new();
+    for Unsupported { setting, reason } in export.into_iter().flat_map(|export| export.unsupported)
+    {
+        let Scope::Calls { to: Some(to), operation: Some(name), .. } = &setting.scope else {
+            continue;
+        };
+        let mut services = inputs.scenario().services.iter().enumerate();
+        let Some((index, service)) = services.find(|(_, service)| service.name == *to) else {
+            continue;
+        };
+        let kinds = service.operations.iter().enumerate();
+        for (at, _) in
+            kinds.filter(|(_, kind)| setting.key == key && operation_of(&kind.name) == name)
+        {
+            keys.push((
+                format!("service[{index}].operation[{at}].fixed"),
+                r#"["retries"]"#.to_owned(),
+            ));
+        }
+        let heading = format!("the search keeps the retries of {to} {name} (`fixed`)");
+        texts.notes.extend(Note::listing(
+            NoteKind::Read,
+            &heading,
+            (setting.key == key).then_some(reason),
+        ));
+    }
+    keys
+}
+
+/// The calls on which a key can act, by their callees.
+fn callees<'a>(
+    system: System,
+    unchanged: Request<'a>,
+    key: &str,
+) -> SortedMap<&'a str, Vec<&'a Call>> {
+    let mut by_callee: SortedMap<&str, Vec<&Call>> = SortedMap::new();
+    for call in unchanged.calls {
+        if call.wire.obstacle(system.name(), key).is_none() {
+            by_callee.entry(&call.to).or_default().push(call);
+        }
+    }
+    by_callee
 }
 
 /// The services for none of whose calls a change of `key` is written, each with a reason.
@@ -72,12 +134,7 @@ fn rejected<'a>(
     key: &str,
     sample: Sample,
 ) -> Vec<(&'a str, String)> {
-    let mut by_callee: SortedMap<&str, Vec<&Call>> = SortedMap::new();
-    for call in unchanged.calls {
-        if call.wire.obstacle(system.name(), key).is_none() {
-            by_callee.entry(&call.to).or_default().push(call);
-        }
-    }
+    let mut by_callee = callees(system, unchanged, key);
     let changes = by_callee.values().flat_map(|calls| sample(system, &unchanged, calls));
     let changes = Vec::from_iter(changes);
     // Files that cannot be patched at all still get a fragment.

@@ -93,6 +93,8 @@ pub struct Outcome {
     pub lock: Option<PathBuf>,
     /// How well each part of the model is known, in the order of their kinds.
     pub notes: Vec<Note>,
+    /// A sentence on the share of the requests that count as writes; `None` without traces.
+    pub writes: Option<String>,
     /// The scenario beside the traces, or why it could not be simulated; `None` without traces.
     pub check: Option<Result<ModelCheck, model_check::Error>>,
 }
@@ -157,6 +159,7 @@ impl Outcome {
             "scenario": self.scenario.display().to_string(),
             "stack": self.stack.display().to_string(),
             "services": scenario.services.iter().map(|service| &service.name).collect::<Vec<_>>(),
+            "writes": self.writes,
             "warning": notes(NoteKind::Warning),
             "measured": notes(NoteKind::Measured),
             "read": notes(NoteKind::Read),
@@ -252,7 +255,16 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
     }
     notes.shared_sort_by_key(|note| note.kind);
     let settings_files = selection.paths();
-    Ok(Outcome { scenario: options.out.clone(), stack, lock, inputs, settings_files, notes, check })
+    Ok(Outcome {
+        scenario: options.out.clone(),
+        stack,
+        lock,
+        inputs,
+        settings_files,
+        notes,
+        writes: texts.writes,
+        check,
+    })
 }
 
 /// Loads the imported texts, and marks in them the settings that no export could write.

@@ -96,6 +96,8 @@ pub enum Verdict {
     /// The traces have fewer than [`REQUESTS_MIN`] requests from outside, or too few different
     /// starts to tell their rate.
     TooFewTraces,
+    /// The figures agree, but the traces seem damaged, so that both may be wrong.
+    DamagedTraces,
 }
 
 /// A scenario beside traces.
@@ -183,8 +185,10 @@ impl ModelCheck {
             Verdict::Differs
         } else if self.end_to_end.measured.rate.is_none() {
             Verdict::TooFewTraces
-        } else {
+        } else if self.warnings.is_empty() {
             Verdict::Matches
+        } else {
+            Verdict::DamagedTraces
         }
     }
 

@@ -22,6 +22,7 @@ impl Verdict {
             Verdict::Matches => "matches",
             Verdict::Differs => "differs",
             Verdict::TooFewTraces => "too_few_traces",
+            Verdict::DamagedTraces => "damaged_traces",
         }
     }
 }
@@ -53,6 +54,9 @@ impl ModelCheck {
                 let names: Vec<&str> = differences.into_iter().map(Figure::name).collect();
                 let names = names.join(", ");
                 format!("The model differs from the traces by more than {limit}: {names}.")
+            }
+            Verdict::DamagedTraces => {
+                "No verdict: the traces seem damaged, so the model may be wrong too.".to_owned()
             }
             Verdict::TooFewTraces if self.end_to_end.measured.figures.requests >= REQUESTS_MIN => {
                 "No verdict: the traces give no rate, since their requests start at the same \

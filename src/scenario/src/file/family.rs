@@ -75,6 +75,10 @@ pub struct TracedService {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub workers: Option<u32>,
+    /// Whether the traced times include the wait for a worker. They do not if a span begins only when a
+    /// worker takes its request, and no caller has a span. Default: true.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub includes_queue: Option<bool>,
 }
 
 /// WebSockets, long polls and other requests that stay open. A run lacks them, but they hold

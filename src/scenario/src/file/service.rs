@@ -277,8 +277,13 @@ pub struct Operation {
     /// Default: that of the service.
     pub fan_out: Option<FanOut>,
     /// Whether it is safe to send the same request twice. If not, that holds for every call and
-    /// load that sends such requests. Default: false for POST and PATCH, otherwise true.
+    /// load that sends such requests. `true` holds even if it calls a write. Default: false for POST
+    /// and PATCH, or if it calls a write; otherwise true.
     pub idempotent: Option<bool>,
+    /// What `hms evolve` leaves alone for its calls: `all`, or `retries` for what is retried. An import
+    /// lists those that it could not write into your files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fixed: Vec<Fixed>,
     /// HTTP method, by which a route can match it. Default: that in a name such as `GET /cart`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub method: Option<String>,

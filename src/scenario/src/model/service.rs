@@ -151,6 +151,10 @@ pub struct Operation {
     /// Whether it is safe to send a request twice. The policies of calls include this; that of a
     /// load with a mix cannot.
     pub idempotent: bool,
+    /// Whether the scenario states that it is idempotent, which also covers the writes that it calls.
+    pub is_stated_idempotent: bool,
+    /// Settings of the calls to it that a search leaves alone.
+    pub fixed: Vec<crate::file::Fixed>,
     /// Its HTTP method, if known.
     pub method: Option<String>,
     /// Its path, if known.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::ServiceId;
 
-use super::Scenario;
+use super::{Call, Scenario};
 
 impl Scenario {
     /// Whether a service has a journal or a lease, so that two processes of one replica can do harm.
@@ -18,12 +18,15 @@ impl Scenario {
     }
 
     /// The operations, by service and position, that are not idempotent or make a call that is not,
-    /// themselves or through other services.
+    /// themselves or through other services. One that is stated to be idempotent is none.
     pub fn writes(&self) -> BTreeSet<(ServiceId, usize)> {
         let mut callers: BTreeMap<_, Vec<_>> = BTreeMap::new();
         let mut open = Vec::new();
         for (position, service) in self.services.iter().enumerate() {
             for (index, operation) in service.operations.iter().enumerate() {
+                if operation.is_stated_idempotent {
+                    continue;
+                }
                 let own = (ServiceId::from_index(position), index);
                 for call in &operation.calls {
                     callers.entry((call.service, call.operation)).or_default().push(own);
@@ -38,6 +41,23 @@ impl Scenario {
         while let Some(operation) = open.pop() {
             if found.insert(operation) {
                 open.extend(callers.get(&operation).into_iter().flatten());
+            }
+        }
+        found
+    }
+
+    /// The operations that call a write, and are reads only because the scenario states it.
+    pub fn overruled_writes(&self) -> Vec<(ServiceId, usize)> {
+        let writes = self.writes();
+        let is_write = |call: &Call| {
+            !call.policy.idempotent || writes.contains(&(call.service, call.operation))
+        };
+        let mut found = Vec::new();
+        for (position, service) in self.services.iter().enumerate() {
+            for (index, operation) in service.operations.iter().enumerate() {
+                if operation.is_stated_idempotent && operation.calls.iter().any(is_write) {
+                    found.push((ServiceId::from_index(position), index));
+                }
             }
         }
         found

@@ -7,7 +7,7 @@ use hms_machine::protocol::method_and_path;
 use hms_machine::sort::SharedSort;
 
 use super::{Resolver, some_of};
-use crate::file::{self, FanOut, RandomValue};
+use crate::file::{self, FanOut, Fixed, RandomValue};
 use crate::model::{self, CallMode, MixPart};
 use crate::place::Place;
 use crate::problem::Problem;
@@ -67,6 +67,8 @@ impl Resolver<'_> {
             wait: wait.map(|wait| self.distribution(wait, &place.key("wait"))),
             errors: errors.0,
             idempotent: true,
+            is_stated_idempotent: false,
+            fixed: Vec::new(),
             method: None,
             path: None,
             calls: Vec::new(),
@@ -113,7 +115,8 @@ impl Resolver<'_> {
             errors,
             call,
             fan_out,
-            idempotent: _,
+            idempotent: stated,
+            fixed,
             method,
             path,
             traced,
@@ -124,6 +127,11 @@ impl Resolver<'_> {
                 &place.key("name"),
                 Problem::new("", "the name is empty").expected("a unique name"),
             );
+        }
+        if fixed.iter().any(|kind| matches!(kind, Fixed::Balancing | Fixed::Replicas)) {
+            let problem =
+                Problem::new("", "all operations share their replicas and their balancer");
+            self.blame(&place.key("fixed"), problem.help("move it to the `fixed` of the service"));
         }
         model::Operation {
             method: method.or(named_method.map(str::to_owned)),
@@ -138,6 +146,8 @@ impl Resolver<'_> {
                 .or_else(|| defaults.wait.clone()),
             errors: errors.map_or(defaults.errors, |errors| errors.0),
             idempotent,
+            is_stated_idempotent: stated == Some(true),
+            fixed,
             calls: self.calls(call, fan_out.unwrap_or(default_fan_out), place),
             traced: traced.map(|traced| self.traced_calls(traced, &place.key("traced"))),
         }

@@ -374,8 +374,10 @@ fn needed(service: &file::Service, place: &Place) -> Vec<(String, Place)> {
 }
 
 fn traced_of(traced: file::TracedService) -> model::TracedService {
-    let file::TracedService { rate, replicas, peak, work: _, cpu_limit, workers } = traced;
-    model::TracedService { rate: rate.0, replicas, peak, cpu_limit, workers }
+    let file::TracedService { rate, replicas, peak, work: _, cpu_limit, workers, includes_queue } =
+        traced;
+    let includes_queue = includes_queue.unwrap_or(true);
+    model::TracedService { rate: rate.0, replicas, peak, cpu_limit, workers, includes_queue }
 }
 
 fn memory_of(memory: &file::Memory) -> model::Memory {

@@ -35,8 +35,8 @@ listed! {
         Attempts,
         /// Replica-seconds.
         Replicas,
-        /// Writes executed twice. The same count varies by a hundredth as a share of the requests
-        /// that have ended.
+        /// Writes executed twice. No gene repeats a write under a further condition, so the limit only
+        /// has to leave room for chance.
         DuplicateWrites,
         /// False alarms.
         FalseAlarms,
@@ -127,7 +127,7 @@ impl Constraint {
             Constraint::TailLatency => (1.2, 0.005),
             Constraint::Attempts => (1.2, 0.0),
             Constraint::Replicas => (1.5, 0.0),
-            Constraint::DuplicateWrites => (1.01, 0.0),
+            Constraint::DuplicateWrites => (1.25, 5e-4),
             Constraint::Overhead => (2.0, 1e-3),
             Constraint::StateLost => (1.1, 0.0),
             Constraint::StartedTwice => (1.1, 0.1),

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use hms_inputs::plausibility;
+use hms_machine::ServiceId;
 use hms_machine::protocol::Obstacle;
 use hms_scenario::model::Service;
 use hms_settings::{Key, System};
@@ -163,7 +164,18 @@ impl SearchPlan {
                  the gain and the stress test, is from slices of it; --full-size does without them.",
             );
         }
-        notes.into_iter().map(str::to_owned).chain(lacking).collect()
+        let name = |(id, operation): (ServiceId, usize)| {
+            let service = &scenario.services[id.index()];
+            format!("{} {}", service.name, service.operations[operation].name)
+        };
+        let overruled = Vec::from_iter(scenario.overruled_writes().into_iter().map(name));
+        let overruled = (!overruled.is_empty()).then(|| {
+            format!(
+                "These call a write, and count as reads since they have `idempotent = true`: {}.",
+                overruled.join(", ")
+            )
+        });
+        notes.into_iter().map(str::to_owned).chain(overruled).chain(lacking).collect()
     }
 
     /// The writes of users that nginx takes for reads, since it goes by the method.

@@ -129,12 +129,13 @@ impl Cases {
     /// if all requests had failed.
     pub fn compare(&self, table: &Table<'_>, stack: &Configuration) -> Result<Judged, Stopped> {
         let changed = self.baseline.with_stack(stack_within(self.baseline.scenario(), stack));
-        let rows = table.rows(&[self.baseline.clone(), changed], &self.seeds, self.size)?;
+        let rows = table.rows(&[self.baseline.clone(), changed.clone()], &self.seeds, self.size)?;
 
         let impacts = |row: usize| {
             rows[row].iter().map(|reading| Some(Arc::clone(&reading.as_ref().ok()?.impact)))
         };
-        let paired = Paired::of_trials(self.occasion, impacts(0).zip(impacts(1)));
+        let paired = Paired::of_trials(self.occasion, impacts(0).zip(impacts(1)))
+            .caused_by(changed.stated_scenario(), [self.baseline.stack(), changed.stack()]);
 
         let seeds = self.seeds.iter().zip(&rows[0]).filter(|(_, baseline)| baseline.is_ok());
         let seeds: Vec<Seed> = seeds.map(|(seed, _)| *seed).collect();

@@ -581,7 +581,13 @@ impl<'a> Grid<'a> {
     /// Two sides in the cases that both have met.
     pub fn paired(&self, [before, after]: [Side; 2], site: usize) -> Paired {
         let occasion = self.sites[site].occasion;
-        Paired::new(occasion, self.impacts(before, site), self.impacts(after, site))
+        let paired = Paired::new(occasion, self.impacts(before, site), self.impacts(after, site));
+        let [old, new] = [before, after].map(|side| self.version(side));
+        // The application's own retries are in the scenario.
+        if old.scenario_digest() != new.scenario_digest() {
+            return paired;
+        }
+        paired.caused_by(old.stated_scenario(), [old.stack(), new.stack()])
     }
 
     /// The cases that a side has met at a site.

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::settings::{self, Scope};
-use hms_machine::protocol::{Wire, operation_of};
-use hms_scenario::model::Fixed;
+use hms_machine::protocol::operation_of;
+use hms_scenario::model::{Fixed, Service};
 use hms_settings::{Level, Setting, System};
 use hms_stack::Value;
 
@@ -21,19 +21,26 @@ impl Space {
         let mut writes = self.calls.iter().filter(|other| other.to == call.to && other.is_write);
         writes.all(|write| {
             system.is_none_or(|system| setting.is_per_route_in(system))
-                && !self.scenario.services[call.to].fixed.contains(&Fixed::Retries)
+                && !self.fixed(call).any(|fixed| *fixed == Fixed::Retries)
                 && self.can_tell_apart(system, call, write)
                 && (system != Some(System::Nginx) || self.can_location_spare(call, write, setting))
         })
     }
 
-    /// Whether a location of nginx can give a read a setting that then does not act on a write. It
-    /// knows no methods, but nginx repeats no POST by itself.
+    /// What the scenario keeps out of a search for a call.
+    pub(super) fn fixed(&self, call: &Call) -> impl Iterator<Item = &Fixed> {
+        let callee = &self.scenario.services[call.to];
+        callee.fixed.iter().chain(&callee.operations[call.operation].fixed)
+    }
+
+    /// Whether a location of nginx can give a read a setting that then does not act on a write: by its
+    /// path, by a split of GET from other methods, or since nginx repeats no POST by itself.
     fn can_location_spare(&self, read: &Call, write: &Call, setting: &Setting) -> bool {
         let callee = &self.scenario.services[read.to];
-        let wire = Wire { method: None, ..callee.wire(read.operation) };
-        let is_plain = wire.path.as_ref().is_some_and(|path| !path.contains('*'));
-        (is_plain && wire.is_distinct_from(&callee.wire(write.operation)))
+        let (mut wire, other) = (callee.wire(read.operation), callee.wire(write.operation));
+        wire.method.take_if(|method| method != "GET");
+        let is_plain = |path: &String| wire.method.is_some() || !path.contains('*');
+        (wire.path.as_ref().is_some_and(is_plain) && wire.is_distinct_from(&other))
             || !settings::can_act(
                 &self.scenario,
                 &self.baseline,
@@ -87,10 +94,12 @@ impl Space {
         };
         let writes = all.iter().map(|call| &self.calls[*call]).filter(|call| call.is_write);
         let with_writes: BTreeSet<usize> = writes.map(|call| call.to).collect();
+        let has_fixed =
+            |callee: &Service| callee.operations.iter().any(|own| !own.fixed.is_empty());
         let part = |call: &usize| {
             let Call { to, operation, .. } = self.calls[*call];
             let callee = &self.scenario.services[to];
-            let operation = (reads_only && with_writes.contains(&to))
+            let operation = ((reads_only && with_writes.contains(&to)) || has_fixed(callee))
                 .then(|| callee.operations[operation].name.clone());
             Scope::Calls { from: from.clone(), to: Some(callee.name.clone()), operation }
         };

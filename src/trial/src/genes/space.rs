@@ -186,7 +186,7 @@ impl Space {
                 Fixed::Retries => setting.is_retry_condition(),
                 Fixed::Replicas => false,
             };
-            if self.scenario.services[call.to].fixed.iter().any(is_fixed) {
+            if self.fixed(call).any(is_fixed) {
                 return false;
             }
 

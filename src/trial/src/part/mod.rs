@@ -121,7 +121,9 @@ fn service_of(fault: &Fault) -> Option<usize> {
 /// write twice, wherever the fault is.
 fn hidden_writers(case: &Scenario) -> impl Iterator<Item = usize> {
     let operations = case.services.iter().flat_map(|service| &service.operations);
-    let calls = operations.filter(|caller| caller.idempotent).flat_map(|caller| &caller.calls);
+    let calls = operations
+        .filter(|caller| caller.idempotent && !caller.is_stated_idempotent)
+        .flat_map(|caller| &caller.calls);
     let writes = calls.filter(|call| {
         let callee = &case.services[call.service.index()].operations[call.operation];
         !call.policy.idempotent || !callee.idempotent

@@ -39,7 +39,7 @@ pub use hms_stack::overrides::{Override, Overrides, Scope};
 pub use pushed::pushed_scenario;
 pub(crate) use workloads::is_real;
 pub use workloads::replaces_pods;
-pub use writes::repeated_writes;
+pub use writes::{may_repeat_more, reads_left_out, repeated_writes};
 
 /// The parameters of a stack without a script, in the order in which a configuration visits them.
 pub(crate) static TUNABLES: LazyLock<Vec<Tunable>> = LazyLock::new(|| {

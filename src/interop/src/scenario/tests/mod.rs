@@ -47,7 +47,7 @@ fn imported(
     settings: &SystemSettings,
     options: &Options,
 ) -> (Table, Table, Vec<String>) {
-    let Import { scenario, stack, notes } = import(model, settings, options).unwrap();
+    let Import { scenario, stack, notes, .. } = import(model, settings, options).unwrap();
     let ignored = notes.into_iter().filter(|note| note.kind == NoteKind::Ignored);
     (scenario.parse().unwrap(), stack.parse().unwrap(), ignored.map(|note| note.text).collect())
 }

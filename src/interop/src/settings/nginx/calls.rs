@@ -47,8 +47,12 @@ impl Calls<'_> {
         let traced = passage::paths(self.known.iter().map(|operation| &operation.wire));
         let mut passages = Vec::new();
         for operation in self.known {
-            let passage =
-                Passage::of(self.all, self.service, operation.wire.path.as_deref(), &traced);
+            let passage = Passage::of(
+                self.all,
+                self.service,
+                passage::request_line(&operation.wire),
+                &traced,
+            );
             recorder.scope = Scope::Calls {
                 from: None,
                 to: Some(self.name.to_owned()),
@@ -123,8 +127,8 @@ impl Calls<'_> {
             );
             note(found, NoteKind::Ignored, route.location.place(), text);
             let may_be_taken = known.iter().any(|operation| {
-                operation.wire.path.as_ref().and_then(|path| all.leads_to(route, path))
-                    != Some(false)
+                let (method, path) = passage::request_line(&operation.wire);
+                path.and_then(|path| all.leads_to(route, method, path)) != Some(false)
             });
             if may_be_taken {
                 let lines = local_settings(route).chain([route.location]);
@@ -161,6 +165,7 @@ impl Calls<'_> {
             followed.extend(directives);
             followed.push(route.location);
         }
+        followed.extend(self.all.lines_of_split(route).into_iter().flatten());
 
         // Several directives can share a line.
         let starts: SortedSet<usize> = followed.iter().map(|own| own.span().start).collect();

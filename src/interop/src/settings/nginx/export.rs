@@ -44,6 +44,7 @@ fn edit(
     let services = services::group(&routes, &mut SystemSettings::default())?;
     let has_one_worker = routes::has_one_worker(&files);
     let mut edits = Edits::default();
+    let named = &mut 0;
     for targets in targets.chunk_by_mut(|target, other| target.part.id == other.part.id) {
         if let Some(service) = services.get(&targets[0].part.id) {
             if let Some(line) = service.only_address() {
@@ -51,7 +52,8 @@ fn edit(
                     .iter_mut()
                     .for_each(|target| reject_for_one_peer(request, line, target, export));
             }
-            Locations { request, all: &routes, service, edits: &mut edits, export }.write(targets);
+            Locations { request, all: &routes, service, edits: &mut edits, export, named }
+                .write(targets);
             let target = &mut targets[0];
             let mut editor = Editor { request, service, target, edits: &mut edits, export };
             editor.write_upstream();

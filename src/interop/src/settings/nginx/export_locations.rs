@@ -1,27 +1,24 @@
 //! Writes timeouts and retries into the locations that pass to an upstream.
 //!
-//! A value that all operations of a location need is written into it. Otherwise each path that
-//! needs it gets a location within that one, which inherits its headers, limits and access rules.
-//! Paths that no trace shows then keep their settings.
+//! A value that all operations of a location need is written into it. The others get
+//! [rules of their own](super::export_rules).
 //!
 //! **Contract.** A change is written only into all locations that its calls may take, and only if
 //! every file that can apply to them was read. Otherwise it is rejected with what is missing.
 
-use hms_machine::protocol::Wire;
 use hms_machine::sort::SharedSort;
 use hms_machine::sorted::{SortedMap, SortedSet};
 use hms_settings::Part::NginxLocation;
 
 use super::export::add_after;
 use super::includes;
-use super::locations::Pattern;
 use super::passage::{self, Passage};
 use super::routes::{MODELLED, Route, Routes};
 use super::services::{self, CONDITIONS, Policy, Service};
 use super::syntax::Directive;
-use crate::route::{ANY_PATH, is_parameter};
-use crate::settings::directives::{Edits, indentation, time_text};
-use crate::settings::paths::{expression_of, typical};
+use crate::route::ANY_PATH;
+use crate::settings::directives::{Edits, time_text};
+use crate::settings::paths::typical;
 use crate::settings::proxy::{RESENDS, switch_word};
 use crate::settings::targets::Target;
 use crate::settings::{Export, Request, Scope, Value};
@@ -32,31 +29,26 @@ const KEYS: [&str; 3] = ["timeout", "connect_timeout", "retry."];
 const LIST: usize = 2;
 
 /// New arguments for the directives of [`MODELLED`].
-type Arguments = [Option<String>; MODELLED.len()];
+pub(super) type Arguments = [Option<String>; MODELLED.len()];
 
 pub(super) fn is_of_location(key: &str) -> bool {
     KEYS.iter().any(|start| key.starts_with(start))
 }
 
 /// What the calls of one target need of a location.
-struct Need<'t> {
-    target: &'t mut Target<String>,
-    arguments: Arguments,
+pub(super) struct Need<'t> {
+    pub(super) target: &'t mut Target<String>,
+    pub(super) arguments: Arguments,
     /// Whether nginx can repeat them once they are sent.
     is_repeatable: bool,
 }
 
 impl Need<'_> {
-    fn depends_on(&self, directive: usize) -> bool {
+    pub(super) fn depends_on(&self, directive: usize) -> bool {
         directive != LIST || self.is_repeatable
     }
 
-    /// Its requests as a location sees them, which is without their method.
-    fn wire(&self) -> Wire {
-        Wire { path: self.target.calls[0].wire.path.clone(), ..Wire::default() }
-    }
-
-    fn reject(&mut self, directive: usize, reason: &str, export: &mut Export) {
+    pub(super) fn reject(&mut self, directive: usize, reason: &str, export: &mut Export) {
         keys_of(directive).for_each(|key| self.target.reject(key, reason, export));
     }
 }
@@ -74,9 +66,11 @@ pub(super) struct Locations<'a> {
     pub(super) service: &'a Service<'a>,
     pub(super) edits: &'a mut Edits,
     pub(super) export: &'a mut Export,
+    /// How many named locations the export has added.
+    pub(super) named: &'a mut usize,
 }
 
-impl Locations<'_> {
+impl<'a> Locations<'a> {
     /// Writes the changes of the upstream's targets.
     pub(super) fn write(&mut self, targets: &mut [Target<String>]) {
         // Where operations have targets, the one before them has only keys of the upstream.
@@ -98,7 +92,7 @@ impl Locations<'_> {
         loop {
             let before = count(targets);
             let mut tried = Export::default();
-            Locations { edits: &mut Edits::default(), export: &mut tried, ..*self }
+            Locations { edits: &mut Edits::default(), export: &mut tried, named: &mut 0, ..*self }
                 .write_located(targets, &positions);
             for rejected in tried.unsupported {
                 self.export.reject(&rejected.setting, rejected.reason);
@@ -149,13 +143,13 @@ impl Locations<'_> {
                 self.export
                     .remark("`proxy_read_timeout` also closes WebSockets that are idle so long.");
             }
-            self.write_common(route, &mut needs, &tested);
-            self.write_nested(route, &mut needs);
+            let common = self.write_common(route, &mut needs, &tested);
+            self.write_rules(route, &common, &mut needs);
         }
     }
 
     /// The location of a route in each place where its file is included.
-    fn copies(&self, route: &Route<'_>) -> impl Iterator<Item = &Route<'_>> {
+    pub(super) fn copies(&self, route: &Route<'_>) -> impl Iterator<Item = &'a Route<'a>> {
         self.all.routes.iter().filter(|other| std::ptr::eq(other.location, route.location))
     }
 
@@ -168,13 +162,13 @@ impl Locations<'_> {
         only_posts: bool,
     ) -> Vec<usize> {
         let routes = &self.service.routes;
-        let paths: SortedSet<Option<&str>> =
-            target.calls.iter().map(|call| call.wire.path.as_deref()).collect();
+        let lines =
+            SortedSet::from_iter(target.calls.iter().map(|call| passage::request_line(&call.wire)));
         let mut positions = Vec::new();
         let mut result = Ok(());
-        for path in paths {
+        for line @ (_, path) in lines {
             let mut own: Vec<usize> =
-                Passage::of(self.all, self.service, path, traced).positions().collect();
+                Passage::of(self.all, self.service, line, traced).positions().collect();
             // Calls without a path stand for the requests of the first location, and of its likes.
             own.retain(|at| path.is_some() || is_alike(&routes[*at], &routes[0]));
             positions.extend(&own);
@@ -305,13 +299,15 @@ impl Locations<'_> {
     }
 
     /// Writes the arguments on which the needs agree into the location, and leaves them the others.
-    /// `tested` has for each directive the blocks in which the simulation shows its effect.
+    /// `tested` has for each directive the blocks in which the simulation shows its effect. Returns
+    /// what it has written.
     fn write_common(
         &mut self,
         route: &Route<'_>,
         needs: &mut [Need<'_>],
         tested: &[SortedSet<usize>],
-    ) {
+    ) -> Arguments {
+        let mut written = Arguments::default();
         for (directive, tested) in tested.iter().enumerate() {
             let mut concerned = needs.iter().filter(|need| need.depends_on(directive));
             let first = concerned.next().or(needs.first());
@@ -341,7 +337,9 @@ impl Locations<'_> {
             {
                 need.arguments[directive] = None;
             }
+            written[directive] = common;
         }
+        written
     }
 
     /// Fails with cause and fix if a location within `outer` may inherit a directive from it, and is
@@ -396,135 +394,19 @@ impl Locations<'_> {
         directive: usize,
         value: &str,
     ) -> Result<(), String> {
-        let name = name_of(route, directive);
-        let is_in_file = |stated: &Directive<'_>| {
-            route.location.children().iter().any(|child| std::ptr::eq(child, stated))
-        };
+        check_can_set(route, directive)?;
         match route.settings[directive] {
-            Some(stated) if is_in_file(stated) => {
+            Some(stated) if is_in_file(route, stated) => {
                 let range = stated.words[1].span.start..stated.span().end;
                 self.edits.replace(stated.source, range, value.to_owned());
             }
-            // nginx rejects a second directive of this name in the location.
-            Some(stated) if route.is_local[directive] => {
-                return Err(format!(
-                    "`{name}` comes from {}, which other locations may include too: move it into \
-                     the location",
-                    stated.place()
-                ));
-            }
             _ => {
-                let anchor = if is_in_file(route.pass) { route.pass } else { route.location };
-                add_after(self.edits, anchor, &format!("{name} {value};"));
+                let anchor =
+                    if is_in_file(route, route.pass) { route.pass } else { route.location };
+                add_after(self.edits, anchor, &format!("{} {value};", name_of(route, directive)));
             }
         }
         Ok(())
-    }
-
-    /// Gives each need that still has arguments a location of its own.
-    fn write_nested(&mut self, route: &Route<'_>, needs: &mut [Need<'_>]) {
-        let mut nested = SortedMap::new();
-        for position in 0..needs.len() {
-            let arguments = needs[position].arguments.clone();
-            if arguments.iter().all(Option::is_none) {
-                continue;
-            }
-            match self.pattern_for(route, &needs[position], needs) {
-                Ok(pattern) => _ = nested.entry(pattern).or_insert(arguments),
-                Err(cause) => {
-                    let reason = format!(
-                        "it needs a location of its own within that at {}, but {cause}",
-                        route.location.place()
-                    );
-                    for directive in (0..MODELLED.len()).filter(|at| arguments[*at].is_some()) {
-                        needs[position].reject(directive, &reason, self.export);
-                    }
-                }
-            }
-        }
-
-        for (pattern, arguments) in nested {
-            let mut body = vec![format!("{};", &route.pass.source.text[route.pass.span()])];
-            for (directive, text) in arguments.into_iter().enumerate() {
-                body.extend(text.map(|text| format!("{} {text};", name_of(route, directive))));
-            }
-            self.add_location(route.location, &pattern, &body);
-            self.export.remark(
-                "A nested `location` gives one path its own timeouts or retries, and inherits the \
-                 other settings.",
-            );
-        }
-    }
-
-    /// What follows `location` for the path of a need, or why nothing can.
-    fn pattern_for(
-        &self,
-        route: &Route<'_>,
-        need: &Need<'_>,
-        all: &[Need<'_>],
-    ) -> Result<String, String> {
-        let wire = need.wire();
-        let path = wire.path.as_deref().unwrap_or("");
-        let expression = expression_of(path).ok_or("it has no plain `path`")?;
-        let is_endangered = |other: &Need<'_>| {
-            let differs = |at: usize| {
-                need.arguments[at].is_some() && need.arguments[at] != other.arguments[at]
-            };
-            other.target.calls.iter().any(|call| call.is_write)
-                && !other.wire().is_distinct_from(&wire)
-                && (0..MODELLED.len()).any(|at| other.depends_on(at) && differs(at))
-        };
-        let outer = self.all.pattern(route);
-        if all.iter().any(is_endangered) || matches!(outer, Pattern::Exact(_)) {
-            return Err(
-                "another operation has the same path, and a location takes all methods".into()
-            );
-        }
-        for copy in self.copies(route) {
-            self.all.check_inheritance(copy, path)?;
-            if outer.matches(path) == Some(false) || self.all.is_redirected_to(copy, path) {
-                return Err("its requests get there under another path".into());
-            }
-            if let Some(rival) = self.all.rival(copy, path) {
-                return Err(format!(
-                    "another location, at {}, may take some of its requests",
-                    rival.place()
-                ));
-            }
-        }
-
-        // With `= /books/`, nginx would redirect `/books`. An expression can only hold expressions.
-        let is_exact =
-            !path.ends_with('/') && !path.split('/').any(is_parameter) && !outer.is_expression();
-        if is_exact {
-            return Ok(format!("= {path}"));
-        }
-        match self.copies(route).find_map(|copy| self.all.reader_of_captures(copy)) {
-            Some(reader) => Err(format!(
-                "a new expression would empty the capture that {} reads: give that a name",
-                reader.place()
-            )),
-            None => Ok(format!("~ {expression}")),
-        }
-    }
-
-    /// Adds a location at the end of another, so that earlier expressions keep their requests.
-    fn add_location(&mut self, outer: &Directive<'_>, pattern: &str, body: &[String]) {
-        let source = outer.source;
-        let before = source.text[..outer.close - 1].trim_end_matches([' ', '\t']);
-        if !before.ends_with('\n') {
-            let text = format!(" location {pattern} {{ {} }}", body.join(" "));
-            return self.edits.insert(source, before.len(), text);
-        }
-
-        let margin = indentation(source, outer.children().first().unwrap_or(outer).span().start);
-        let step = margin.strip_prefix(indentation(source, outer.span().start)).unwrap_or("    ");
-        let mut lines = vec![format!("{margin}location {pattern} {{")];
-        lines.extend(body.iter().map(|line| format!("{margin}{step}{line}")));
-        lines.push(format!("{margin}}}"));
-        for line in lines {
-            self.edits.add_line_below(source, before.len() - 1, &line);
-        }
     }
 }
 
@@ -533,7 +415,24 @@ fn is_alike(one: &(&Route<'_>, Policy), other: &(&Route<'_>, Policy)) -> bool {
     one.1 == other.1 && one.0.upgrades == other.0.upgrades
 }
 
-fn name_of(route: &Route<'_>, directive: usize) -> String {
+fn is_in_file(route: &Route<'_>, stated: &Directive<'_>) -> bool {
+    route.location.children().iter().any(|child| std::ptr::eq(child, stated))
+}
+
+/// Fails with cause and fix if a location includes a directive of [`MODELLED`], since nginx rejects
+/// a second one of that name.
+pub(super) fn check_can_set(route: &Route<'_>, directive: usize) -> Result<(), String> {
+    match route.settings[directive] {
+        Some(stated) if route.is_local[directive] && !is_in_file(route, stated) => Err(format!(
+            "`{}` comes from {}, which other locations may include too: move it into the location",
+            name_of(route, directive),
+            stated.place()
+        )),
+        Some(_) | None => Ok(()),
+    }
+}
+
+pub(super) fn name_of(route: &Route<'_>, directive: usize) -> String {
     format!("{}_{}", route.module, NginxLocation.field(MODELLED[directive]).name())
 }
 

@@ -77,6 +77,8 @@ pub(super) struct Journey {
     pub(super) named: SortedSet<usize>,
     /// The locations that get it under another path.
     pub(super) redirected: SortedSet<usize>,
+    /// The locations that hand all of them on for their method, each with the name of the next.
+    pub(super) left: Vec<(usize, String)>,
     /// All of these, and those in which nginx searches on the way.
     pub(super) visited: SortedSet<usize>,
     /// Whether it is known which block is chosen, and where that hands requests on.
@@ -114,8 +116,8 @@ impl<'a> Routes<'a> {
         around.find(|block| self.blocks[*block].pattern.is_none()).unwrap_or(route.block)
     }
 
-    /// Follows the requests of a path through a server.
-    pub(super) fn journey(&self, server: usize, path: &str) -> Journey {
+    /// Follows the requests of a path through a server: those of one method, or else all.
+    pub(super) fn journey(&self, server: usize, method: Option<&str>, path: &str) -> Journey {
         let mut journey = Journey::default();
         journey.chosen = self.select(server, path, None, &mut journey.visited);
         journey.is_certain = journey.chosen.len() == 1;
@@ -125,7 +127,18 @@ impl<'a> Routes<'a> {
             journey.chosen.iter().chain([&server]).map(|block| (*block, true)).collect();
         let mut seen = SortedSet::new();
         while let Some((block, has_path)) = pending.pop() {
-            for target in self.targets(block, if has_path { path } else { ANY_PATH }) {
+            let mut targets = self.targets(block, if has_path { path } else { ANY_PATH });
+            // An error page changes the method along with the path.
+            if let Some(method) = method.filter(|_| has_path)
+                && let Some(split) = self.split(block)
+            {
+                match split.hands_over(method) {
+                    Some(true) => journey.left.push((block, split.name().to_owned())),
+                    Some(false) => targets.retain(|target| *target != split.name()),
+                    None => {}
+                }
+            }
+            for target in targets {
                 if !seen.insert((target, has_path)) {
                     continue;
                 }

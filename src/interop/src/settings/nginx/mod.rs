@@ -12,6 +12,7 @@
 mod calls;
 mod export;
 mod export_locations;
+mod export_rules;
 mod expression;
 mod includes;
 #[cfg(test)]
@@ -22,6 +23,7 @@ mod passage;
 mod routes;
 mod services;
 mod shared_lines;
+mod splits;
 mod syntax;
 #[cfg(test)]
 mod tests;
@@ -254,7 +256,9 @@ fn websockets(
 
     let traced = passage::paths(known.iter().map(|operation| &operation.wire));
     let is_shared = |path: &&str| {
-        passage::Passage::of(all, service, Some(path), &traced).positions().any(upgrades)
+        passage::Passage::of(all, service, (Some("GET"), Some(path)), &traced)
+            .positions()
+            .any(upgrades)
     };
     Some(if upgrades(0) || traced.iter().any(is_shared) {
         WebSockets::SharedTimeout

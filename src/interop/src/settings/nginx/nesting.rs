@@ -37,24 +37,22 @@ impl<'a> Routes<'a> {
             return Err(format!("its `{}` changes the path", route.pass.word(0)));
         }
 
-        let is_inherited = |directive: &Directive<'_>| {
-            INHERITED.split(' ').any(|start| directive.word(0).starts_with(start))
-        };
-        // A rewrite that does not match only empties the captures.
-        let is_idle = |directive: &Directive<'_>| {
-            directive.word(0) == "rewrite"
-                && is_found(directive.word(1), template) == Some(false)
-                && self.reader_of_captures(route).is_none()
-        };
         let mut directives = self.blocks[route.block].directives.iter();
-        match directives.find(|own| !is_inherited(own) && !is_idle(own)) {
-            Some(own) => Err(format!(
-                "the `{}` at {} is not inherited, as far as HMS knows",
-                own.word(0).escape_debug(),
-                own.place()
-            )),
-            None => Ok(()),
-        }
+        let lost = directives
+            .find(|own| !is_inherited(own) && !self.is_idle_rewrite(route, own, template));
+        lost.map_or(Ok(()), |own| Err(not_inherited(own)))
+    }
+
+    /// Whether it is a rewrite that does not match, and so only empties captures that nothing reads.
+    pub(super) fn is_idle_rewrite(
+        &self,
+        route: &Route<'_>,
+        directive: &Directive<'_>,
+        template: &str,
+    ) -> bool {
+        directive.word(0) == "rewrite"
+            && is_found(directive.word(1), template) == Some(false)
+            && self.reader_of_captures(route).is_none()
     }
 
     /// A directive that may read a capture such as `$2` for the requests of `route`. The match of a
@@ -134,6 +132,16 @@ impl<'a> Routes<'a> {
             .map(|needed| route.location.children().iter().find(|own| own.is_like(needed)))
             .collect()
     }
+}
+
+pub(super) fn is_inherited(directive: &Directive<'_>) -> bool {
+    INHERITED.split(' ').any(|start| directive.word(0).starts_with(start))
+}
+
+/// Why a directive stands in the way of a new location.
+pub(super) fn not_inherited(directive: &Directive<'_>) -> String {
+    let name = directive.word(0).escape_debug();
+    format!("the `{name}` at {} is not inherited, as far as HMS knows", directive.place())
 }
 
 fn has_capture(word: &str) -> bool {

@@ -29,7 +29,7 @@ impl Passage {
     pub(super) fn of(
         all: &Routes<'_>,
         service: &Service<'_>,
-        template: Option<&str>,
+        (method, template): (Option<&str>, Option<&str>),
         traced: &SortedSet<&str>,
     ) -> Passage {
         let routes = &service.routes;
@@ -39,9 +39,9 @@ impl Passage {
 
         let mut passage = Passage::default();
         for (position, (route, _)) in routes.iter().enumerate() {
-            match all.leads_to(route, template) {
+            match all.leads_to(route, method, template) {
                 Some(false) => {}
-                _ if all.leads_to(route, &typical(template)) == Some(true) => {
+                _ if all.leads_to(route, method, &typical(template)) == Some(true) => {
                     passage.taken.push(position);
                 }
                 // The requests of `/books/new` are none of `/books/{id}`, if both are operations.
@@ -64,7 +64,7 @@ impl Passage {
                 !route.upgrades
                     || pattern.is_named()
                     || is_meant
-                    || all.leads_to(route, &path) != Some(false)
+                    || all.leads_to(route, method, &path) != Some(false)
             };
             passage.taken.retain(counts);
             passage.undecided.retain(counts);
@@ -81,6 +81,11 @@ impl Passage {
     pub(super) fn modelled(&self) -> Option<usize> {
         self.positions().next()
     }
+}
+
+/// The method and the path of a call, as far as they are known.
+pub(super) fn request_line(wire: &Wire) -> (Option<&str>, Option<&str>) {
+    (wire.method.as_deref(), wire.path.as_deref())
 }
 
 /// The paths that these calls state.
@@ -128,7 +133,13 @@ impl Route<'_> {
 
 impl Routes<'_> {
     /// Whether a location passes on all requests that arrive with the paths of a template, or none.
-    pub(super) fn leads_to(&self, route: &Route<'_>, path: &str) -> Option<bool> {
+    /// Without a method, a split counts as if it let some requests take each way.
+    pub(super) fn leads_to(
+        &self,
+        route: &Route<'_>,
+        method: Option<&str>,
+        path: &str,
+    ) -> Option<bool> {
         if self.may_rewrite_to(route, path) && !self.is_shadowed(route) {
             return None;
         }
@@ -144,20 +155,27 @@ impl Routes<'_> {
             return Some(false);
         }
 
-        let journey = self.journey(self.server_of(route), &requested);
+        let journey = self.journey(self.server_of(route), method, &requested);
+        if journey.left.iter().any(|(block, _)| *block == route.block) {
+            return Some(false);
+        }
         if journey.chosen.contains(&route.block) {
             return (journey.chosen.len() == 1).then_some(true);
         }
         let is_handed_on = journey.named.contains(&route.block)
             || (route.passes_original() && journey.redirected.contains(&route.block));
-        let is_sure = journey.is_certain && !self.blocks[journey.chosen[0]].has_pass();
+        let first = journey.chosen[0];
+        let is_next =
+            |(block, name): &(usize, String)| *block == first && name == route.location.word(1);
+        let is_sure = journey.is_certain
+            && (!self.blocks[first].has_pass() || journey.left.iter().any(is_next));
         if is_handed_on { is_sure.then_some(true) } else { Some(false) }
     }
 
     /// Whether the requests of a path may reach a location only after nginx has changed their path.
     pub(super) fn is_redirected_to(&self, route: &Route<'_>, path: &str) -> bool {
         route.passes_original()
-            && self.journey(self.server_of(route), path).redirected.contains(&route.block)
+            && self.journey(self.server_of(route), None, path).redirected.contains(&route.block)
     }
 
     /// Whether a rewrite that keeps requests in a location may give them this path.
@@ -213,7 +231,7 @@ impl Routes<'_> {
     }
 
     fn check_way_in(&self, server: usize, path: &str) -> Result<(), String> {
-        let journey = self.journey(server, path);
+        let journey = self.journey(server, None, path);
         let unread = journey.visited.iter().find_map(|block| self.blocks[*block].unread);
         unread.map_or(Ok(()), |include| Err(includes::missing(include)))
     }
@@ -242,7 +260,7 @@ impl Routes<'_> {
 
         let others = self.routes.iter().filter(|route| !own.contains(&route.block));
         let variable = others
-            .filter(|route| may_vary(route.pass) && self.leads_to(route, path) != Some(false))
+            .filter(|route| may_vary(route.pass) && self.leads_to(route, None, path) != Some(false))
             .map(|route| route.pass);
         let conditional =
             self.blocks.iter().filter(|block| block.pattern.is_none()).filter_map(|block| {
@@ -251,7 +269,7 @@ impl Routes<'_> {
                 let location = block.parent?;
                 let server =
                     self.ancestry(location).find(|at| self.blocks[*at].pattern.is_none())?;
-                self.journey(server, path).visited.contains(&location).then_some(pass)
+                self.journey(server, None, path).visited.contains(&location).then_some(pass)
             });
 
         variable.chain(conditional).next().map_or(Ok(()), |pass| {

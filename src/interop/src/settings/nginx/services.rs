@@ -156,9 +156,10 @@ pub(super) fn group<'a>(
         .map(|route| {
             let words = &route.location.words;
             let is_special = route.location.word(1).starts_with(['~', '=']);
-            let is_limited = all.leads_to(route, &typical(ANY_PATH)) != Some(true);
+            let is_limited = all.leads_to(route, None, &typical(ANY_PATH)) != Some(true);
             let length = words[words.len() - 1].text.len();
-            ((is_limited, is_special, route.upgrades, all.pattern(route).is_named(), length), route)
+            let kind = (route.upgrades, all.pattern(route).is_named());
+            ((all.split_to(route).is_some(), is_limited, is_special, kind, length), route)
         })
         .collect();
     routes.shared_sort_by_key(|(rank, _)| *rank);

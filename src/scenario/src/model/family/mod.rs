@@ -28,6 +28,9 @@ use super::{Abandoned, Scenario, Service};
 const SLOWEST_START_FACTOR: u64 = 2;
 const SLOWEST_CHECK: Duration = Duration::from_secs(1);
 
+/// Workers that are this busy have next to no queue.
+const AMPLE_BUSY: f64 = 0.05;
+
 /// What calm traces showed of a service.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct TracedService {
@@ -41,6 +44,8 @@ pub struct TracedService {
     pub cpu_limit: Option<f64>,
     /// The workers at that time, if their number was another one.
     pub workers: Option<u32>,
+    /// Whether the traced times include the wait for a worker.
+    pub includes_queue: bool,
 }
 
 impl Service {
@@ -201,11 +206,18 @@ impl Scenario {
         Some(case)
     }
 
-    /// The system as it was traced: without any fault, and at peak 1. All other ranges stay.
+    /// The system as its traces show it: without any fault, at peak 1, and without the queues that
+    /// they lack. All other ranges stay.
     #[must_use]
     pub fn calm(&self) -> Scenario {
         let mut calm = Scenario { faults: Vec::new(), swarm: None, episodes: None, ..self.clone() };
         calm.family.loads.iter_mut().for_each(|load| load.peak = [1.0; 2]);
+        for ranges in &mut calm.family.services {
+            if let Some(queue) = ranges.calm.filter(|queue| !queue.is_traced) {
+                ranges.workers = None;
+                calm.services[ranges.service].workers = queue.fewest_workers(AMPLE_BUSY, 1.0, 1.0);
+            }
+        }
         calm
     }
 }

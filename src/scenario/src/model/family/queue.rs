@@ -29,6 +29,8 @@ pub struct Queue {
     pub(crate) latency_spread: f64,
     /// The work of a request divided by the CPU limit, and the mean of its square; 0 without one.
     pub(crate) limited_work: [f64; 2],
+    /// Whether `latency` includes the time in the queue.
+    pub(crate) is_traced: bool,
 }
 
 impl Queue {
@@ -53,6 +55,9 @@ impl Queue {
     /// For how long a request holds its worker: the latency less the queueing, which can only come
     /// out of the wait.
     pub(crate) fn held(&self, workers: u32) -> f64 {
+        if !self.is_traced {
+            return self.latency;
+        }
         let mut low = (self.latency - self.wait).max(0.0);
         let mut high = self.latency;
         for _ in 0..30 {
@@ -72,14 +77,14 @@ impl Queue {
     }
 
     /// The fewest workers that keep three shares within these limits: the utilization, the queueing
-    /// in the latency, and the growth of the latency.
+    /// in the latency, and the growth of the latency. Only a traced queue bounds the last two.
     pub fn fewest_workers(&self, utilization: f64, queueing: f64, excess: f64) -> u32 {
         least([1, u32::MAX], |workers| {
             let held = self.held(workers);
             let delay = self.delay(workers, held);
-            self.rate * held <= utilization * f64::from(workers)
-                && delay <= queueing * self.latency
-                && held + delay <= (1.0 + excess) * self.latency
+            let is_hidden =
+                delay <= queueing * self.latency && held + delay <= (1.0 + excess) * self.latency;
+            self.rate * held <= utilization * f64::from(workers) && (is_hidden || !self.is_traced)
         })
     }
 

@@ -95,6 +95,7 @@ pub(crate) fn calm_queues(services: &[Service], shares: &[Vec<f64>]) -> Vec<Opti
             gap_spread: 1.0 / replicas,
             latency_spread: 0.0,
             limited_work: limited_work(service, shares),
+            is_traced: service.traced.is_none_or(|traced| traced.includes_queue),
         }
     };
     let queues: Vec<Queue> = services.iter().zip(shares).map(without_times).collect();

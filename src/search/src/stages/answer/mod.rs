@@ -79,6 +79,8 @@ pub struct SearchResult {
     pub dropped: Vec<Dropped>,
     /// The best candidate that has broken a limit, if it would gain clearly more.
     pub held_back: Option<HeldBack>,
+    /// For each service, a sentence on the reads that lack the retries which its other reads gain.
+    pub reads_left_out: Vec<String>,
     /// The candidates with a trial that has ended in an error, if there are any.
     pub failures: Option<Failures>,
     /// What the winner was allowed to make worse.
@@ -440,7 +442,9 @@ impl SearchResult {
     /// What has held the search back: headings, each with its sentences.
     pub fn obstacles(&self) -> Vec<(String, Vec<String>)> {
         let failures = self.failures.iter().map(Failures::section);
-        self.held_back.iter().map(HeldBack::section).chain(failures).collect()
+        let reads = Some(self.reads_left_out.clone()).filter(|sentences| !sentences.is_empty());
+        let reads = reads.map(|sentences| ("Reads that are left out".to_owned(), sentences));
+        self.held_back.iter().map(HeldBack::section).chain(failures).chain(reads).collect()
     }
 
     /// A point that is only offered, as a heading and its sentences.

@@ -1,5 +1,6 @@
 //! What has held a search back: a limit that a better candidate has broken, and trials that failed.
 
+use hms_trial::settings::may_repeat_more;
 use serde::{Deserialize, Serialize};
 
 use crate::genes::space::Changes;
@@ -118,17 +119,23 @@ impl Run<'_> {
             changes: stored_changes(plan, changes).into_iter().map(|change| change.text).collect(),
             gain: search.scoring.gain(&baseline, &own),
             figures: trials.criteria().objectives.iter().enumerate().map(figure).collect(),
-            lift: self.way_to_lift(broken.limit),
+            lift: self.way_to_lift(broken.limit, changes),
             broken,
         })
     }
 
-    fn way_to_lift(&self, limit: Constraint) -> String {
+    fn way_to_lift(&self, limit: Constraint, changes: &Changes) -> String {
         let name = limit.objectives()[0].name();
         if self.plan.method.has_stated_limits {
             format!("To lift the limit, add \"{name}\" to `unconstrained`.")
         } else if limit == Constraint::DuplicateWrites {
-            "To lift the limit, use --allow-duplicate-writes.".to_owned()
+            let inputs = self.plan.inputs();
+            let stack = self.plan.space.apply(changes);
+            if may_repeat_more(inputs.stated_scenario(), inputs.stack(), &stack) {
+                "To lift the limit, use --allow-duplicate-writes.".to_owned()
+            } else {
+                "It adds no retry of a write, but more writes meet those that you have.".to_owned()
+            }
         } else if limit.is_tradable() {
             let present = self.trials.criteria().objectives.iter().map(|present| present.key());
             let flags: Vec<String> =

@@ -11,6 +11,7 @@ use hms_machine::sort::SharedSort;
 use hms_scenario::model::Arrivals;
 use hms_settings::System;
 use hms_study::outcomes::{Stopped, even_part};
+use hms_trial::settings::reads_left_out;
 
 use super::answer::{Dropped, SearchResult};
 use super::evolve::SearchEnd;
@@ -64,6 +65,11 @@ impl Run<'_> {
         let held_back =
             self.optionally("the candidates beyond a limit", |run| run.held_back(&advised))?;
         let failures = self.failures();
+        let stack = plan.space.apply(&advised);
+        let reads_left_out = reads_left_out(
+            plan.inputs().stated_scenario(),
+            [plan.inputs().stack(), &stack, &stack],
+        );
 
         // The winner differs from the chosen point only if the user has left changes out.
         let winner = &self.winner().clone();
@@ -107,6 +113,7 @@ impl Run<'_> {
             left_out: left_out.iter().map(Change::stored).collect(),
             dropped: self.dropped(),
             held_back,
+            reads_left_out,
             failures,
             front,
             front_baseline: self.values(BASELINE).unwrap_or_default().0,
