@@ -19,14 +19,14 @@ def route(tier: str, is_write: bool) -> tuple[str, str]:
 
 
 async def exchange(port: int, message: str, timeout: float | None) -> bool:
-    """Whether a request on a new connection gets a whole response with the status 200."""
+    """Whether a request on a new connection gets a whole response with a status 2xx."""
     with contextlib.suppress(ConnectionError, EOFError, TimeoutError):
         async with asyncio.timeout(timeout):
             reader, writer = await asyncio.open_connection("127.0.0.1", port)
             with contextlib.closing(writer):
                 writer.write(message.encode())
                 head, _ = await read_message(reader)
-                return head.startswith("HTTP/1.1 200")
+                return head.startswith("HTTP/1.1 2")
     return False
 
 
