@@ -60,8 +60,47 @@ fn an_export_names_the_included_file_that_it_needs() {
     export("site.conf").fails(2, &["rules/*.conf` was not read", "site.conf:6"]);
 
     bench.write("rules/hidden.conf", "location ~ /\\. { deny all; }\n");
-    export("site.conf rules").fails(2, &["another location", "hidden.conf:1"]);
+    let split = export("site.conf rules");
+    assert!(split.ok().contains("+location @hms_reads_1 {") && !split.stdout.contains("^/files"));
     export("site.conf rules/headers.conf").fails(2, &["hidden.conf", "site.conf:6", "fix:"]);
+}
+
+#[test]
+fn a_read_that_shares_its_path_is_retried_and_a_review_reads_the_split() {
+    let site = site("location / {\nPASS\n}");
+    let bench = traced(&site, &["GET /items/{id}", "GET /items/{id}", "PUT /items/{id}"]);
+    search(&bench, "site.conf");
+    let export = hms(&bench, "export out --to nginx --patch site.conf");
+    assert!(export.ok().contains("+try_files /hms-no-file @hms_reads_1;"), "{}", export.stdout);
+
+    let retry = "proxy_next_upstream error timeout http_500 http_503;";
+    for (root, named, verdict) in [
+        ("if ($request_method != GET) {}\ntry_files /hms-no-file @other;", retry, "no_harm_found"),
+        (
+            &*format!(
+                "error_page 418 = @other;\nif ($request_method != GET) {{\nreturn 418;\n}}\n{retry}"
+            ),
+            "",
+            "no_harm_found",
+        ),
+        ("if ($request_method = GET) {}\ntry_files /hms-no-file @other;", retry, "harm"),
+    ] {
+        let split = format!("{root}\n{PASS}\n}}\nlocation @other {{\n{PASS}\n{named}");
+        let found = review(&bench, &site.replace(PASS, &split));
+        assert_eq!(found["verdict"], verdict, "{root}: {found:#}");
+    }
+}
+
+#[test]
+fn advice_and_export_name_the_reads_that_no_split_can_reach() {
+    let site = site("location / {\nauth_request /auth;\nPASS\n}");
+    let bench = traced(&site, &["GET /items/{id}", "PUT /items/{id}", "GET /about"]);
+    search(&bench, "site.conf");
+    let sentence = "33.3 % of the requests to app only read, but are left without the new retries: \
+                    GET /items/{id}";
+    assert!(read(&bench, "out/report.md").contains(sentence));
+    let export = hms(&bench, "export out --to nginx --patch site.conf");
+    assert!(export.ok().contains("+location = /about {") && export.stderr.contains(sentence));
 }
 
 #[test]

@@ -16,17 +16,28 @@ use hms_machine::protocol::Wire;
 use hms_machine::{Draw, Purpose, Seed, Streams};
 use tempfile::TempDir;
 
-/// Two servers respond with what they have got. The second fails requests with the header `Fault`.
+/// Two servers respond with what they have got. The second fails requests with the header `Fault`,
+/// and both those with `Outage`.
 const MAIN: &str = r#"daemon off; master_process off; pid nginx.pid; events {}
 http {
     access_log off;
     client_body_temp_path temp; proxy_temp_path temp; fastcgi_temp_path temp;
     uwsgi_temp_path temp; scgi_temp_path temp;
-    server { listen unix:a.sock; return 200 "app $request_uri $http_name"; }
+    map "" $got {
+        default "$request_uri $http_name $request_method $http_host $http_cookie $server_protocol";
+    }
+    server {
+        listen unix:a.sock;
+        add_header Got $got;
+        if ($http_outage) { return 500; }
+        return 200 "app $got";
+    }
     server {
         listen unix:b.sock;
+        add_header Got $got;
+        if ($http_outage) { return 500; }
         if ($http_fault) { return 500; }
-        return 200 "app $request_uri $http_name";
+        return 200 "app $got";
     }
     server { listen unix:other.sock; return 200 "other $request_uri $http_name"; }
     server { listen unix:c.sock; return 200 writer; }
@@ -58,6 +69,10 @@ const OPERATIONS: [&str; 7] = [
     "GET /api/2/items/{id}",
     "PUT /profile",
 ];
+
+/// Writes that share their paths with reads, as in a REST API.
+const REST_WRITES: [&str; 3] = ["PUT /books/{id}", "DELETE /files/{name}", "PUT /books"];
+const METHODS: [&str; 7] = ["GET", "PUT", "DELETE", "HEAD", "POST", "PATCH", "OPTIONS"];
 
 /// The paths of the requests. Each is also sent after one of [`MOUNTS`].
 const PATHS: &str = "/ /books /books/ /books/new /books/7 /Books/7 /books/secret /files/a.txt \
@@ -109,6 +124,37 @@ const DIRECTIVES: [&str; 8] = [
     "if ($arg_bot) { return 403; }",
     "rewrite ^/files/secret /admin last;",
     r"location ~ \.env$ { return 404; }",
+];
+
+/// Servers that a split by method must leave as they are. `PASS` passes to the application, and `PAGE`
+/// is a location for error pages.
+const SPLIT_SERVERS: [&str; 25] = [
+    "root /dev/null; rewrite ^/latest(/.*) $1; location / { proxy_set_header Name $uri; PASS }",
+    "error_page 500 403 /page; PAGE location / { proxy_intercept_errors on; PASS }",
+    "PAGE location / { error_page 500 /page; proxy_intercept_errors on; PASS }",
+    "error_page 500 @page; location @page { return 500 named; } proxy_intercept_errors on; \
+     location / { PASS }",
+    "error_page 418 /page; PAGE location / { if ($arg_bot) { return 418; } PASS }",
+    "error_page 403 /books/7; location /admin { deny all; } location / { PASS }",
+    "add_header Outer 1; location / { PASS }",
+    "add_header Outer 1; location / { add_header Inner $uri always; PASS }",
+    "proxy_set_header Name outer; location / { proxy_set_header Cookie $args; PASS }",
+    "location / { proxy_hide_header Got; expires epoch; proxy_http_version 1.1; PASS }",
+    "location / { if ($request_method = OPTIONS) { add_header Allow GET; return 204; } PASS }",
+    r#"set $name a; location / { set $name "${name}b"; proxy_set_header Name $name; PASS }"#,
+    "location / { sub_filter app\\ /admin hidden; sub_filter_types *; PASS }",
+    r"location ~ /\. { deny all; } location / { PASS }",
+    r"location / { PASS location ~ \.sql$ { deny all; } location /admin { deny all; } }",
+    "auth_basic all; auth_basic_user_file none; location /books { auth_basic off; PASS }",
+    "location / { satisfy any; allow unix:; deny all; auth_basic a; auth_basic_user_file b; PASS }",
+    "location / { try_files $uri @app; } location @app { proxy_set_header Name $uri; PASS }",
+    r"location ~ ^/(\w+)(/[^/]+)? { proxy_set_header Name $2; PASS }",
+    "location = /books { PASS } location ^~ /books/ { add_header Inner 1; PASS }",
+    "location / { include headers.conf; PASS }",
+    "rewrite ^/latest(/.*) $1; location / { rewrite ^/old(/.*) $1 last; PASS }",
+    "location / { proxy_pass http://app$request_uri; proxy_next_upstream error; }",
+    "location @hms_reads_1 { return 403; } root /; location / { PASS }",
+    "location /\n{\n\tPASS # The application.\n\tproxy_set_header Name\n\t\t'a;b';\n} # Its end.",
 ];
 
 /// The files of a server.
@@ -166,6 +212,16 @@ impl Site {
         site
     }
 
+    fn of(server: &str) -> Site {
+        let server = (server.replace("PASS", "proxy_pass http://app;"))
+            .replace("PAGE", "location = /page { internal; return 200 page; }");
+        let text = format!("{UPSTREAMS}\nserver {{\nlisten unix:site.sock;\n{server}\n}}\n");
+        let headers = "proxy_set_header Name $request_method;".to_owned();
+        let files = [("site.conf", text), ("headers.conf", headers)];
+        let given = files.map(|(name, text)| Source { name: name.to_owned(), text }).into();
+        Site { given, withheld: Vec::new() }
+    }
+
     fn body(&mut self, draw: &mut Draw, can_nest: bool) -> String {
         let mut body = "\nproxy_pass http://app;\n".to_owned();
         for directive in DIRECTIVES {
@@ -218,7 +274,7 @@ impl Nginx {
         Some(nginx)
     }
 
-    /// The status, and what the upstream has got, if one has.
+    /// The status, the body, and the headers apart from the date.
     fn send(&self, request: &str, header: &str) -> String {
         let mut stream = UnixStream::connect(self.folder.path().join("site.sock")).unwrap();
         stream.write_all(format!("{request} HTTP/1.0\r\n{header}\r\n").as_bytes()).unwrap();
@@ -226,12 +282,13 @@ impl Nginx {
         stream.read_to_string(&mut response).unwrap();
         let (head, body) = response.split_once("\r\n\r\n").unwrap();
         let status = head.split(' ').nth(1).unwrap();
-        if status == "200" { format!("200 {body}") } else { status.to_owned() }
+        let headers = Vec::from_iter(head.lines().filter(|line| !line.starts_with("Date:")));
+        format!("{status} {body} {headers:?}")
     }
 
     /// Whether users see the failing server. Round robin sends one of two requests to it.
     fn shows_fault(&self, request: &str) -> bool {
-        (0..2).any(|_| self.send(request, "Fault: 1\r\n") == "500")
+        (0..2).any(|_| self.send(request, "Fault: 1\r\n").starts_with("500"))
     }
 }
 
@@ -246,7 +303,7 @@ fn requests(draw: &mut Draw) -> Vec<String> {
     let mut requests = Vec::new();
     for path in PATHS.split(' ') {
         for mount in ["", draw.pick(&MOUNTS).unwrap()] {
-            requests.extend(["GET", "PUT"].map(|method| format!("{method} {mount}{path}")));
+            requests.extend(METHODS.map(|method| format!("{method} {mount}{path}")));
         }
         requests.push(format!("GET http://second{path}"));
     }
@@ -276,7 +333,7 @@ fn traced(request: &str, response: &str, operations: &[&str]) -> Option<Call> {
             path: Some(template.to_owned()),
             ..Wire::default()
         },
-        is_write: method == "PUT",
+        is_write: method != "GET",
         ..Call::default()
     })
 }
@@ -306,14 +363,29 @@ fn export_retries(files: &[Source], calls: &[Call]) -> settings::Export {
     settings::export(System::Nginx, &request).unwrap()
 }
 
-/// Whether the configuration of a seed gets a patch, or what is wrong with that.
-fn check(seed: u64, has_trap: bool) -> Result<bool, String> {
-    let draw = &mut Streams::new(Seed(seed)).draw(Purpose::named("test/nginx-sites"), 0, 0);
-    let mut site = Site::draw(draw, has_trap);
-    let requests = requests(draw);
-    let operations = &OPERATIONS[..OPERATIONS.len() - usize::from(draw.below(3) == 0)];
+/// What has become of a configuration.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Patch {
+    None,
+    ByPath,
+    Split,
+}
 
-    let original = Nginx::start(&site).unwrap_or_else(|| panic!("seed {seed}: {site:?}"));
+/// The results for the configuration of a seed, without and with writes on the paths of reads.
+fn check_drawn(seed: u64, has_trap: bool) -> [Result<Patch, String>; 2] {
+    [&[][..], &REST_WRITES].map(|writes| {
+        let draw = &mut Streams::new(Seed(seed)).draw(Purpose::named("test/nginx-sites"), 0, 0);
+        let site = Site::draw(draw, has_trap);
+        let requests = requests(draw);
+        let operations = &OPERATIONS[..OPERATIONS.len() - usize::from(draw.below(3) == 0)];
+        check(site, &requests, &[operations, writes].concat())
+            .map_err(|wrong| format!("seed {seed}: {wrong}"))
+    })
+}
+
+/// The patch that a site gets, or what is wrong with that.
+fn check(mut site: Site, requests: &[String], operations: &[&str]) -> Result<Patch, String> {
+    let original = Nginx::start(&site).unwrap_or_else(|| panic!("{site:?}"));
     let responses: Vec<String> =
         requests.iter().map(|request| original.send(request, "")).collect();
     let exchanges = || requests.iter().zip(&responses);
@@ -332,14 +404,14 @@ fn check(seed: u64, has_trap: bool) -> Result<bool, String> {
     };
     // The command writes nothing that would repeat a write.
     if export.files.is_empty() || calls.iter().any(|call| call.is_write && is_claimed(call)) {
-        return Ok(false);
+        return Ok(Patch::None);
     }
     for change in &export.files {
         let file = site.given.iter_mut().find(|file| file.name == change.name).unwrap();
         file.text.clone_from(&change.after);
     }
 
-    let wrong = |what: String| format!("seed {seed}: {what}\n{site:?}");
+    let wrong = |what: String| format!("{what}\n{site:?}");
     let patched = Nginx::start(&site).ok_or_else(|| wrong("nginx rejects the patch".to_owned()))?;
     for (request, before) in exchanges() {
         let after = patched.send(request, "");
@@ -347,36 +419,58 @@ fn check(seed: u64, has_trap: bool) -> Result<bool, String> {
             return Err(wrong(format!("{request} got `{before}`, and now gets `{after}`")));
         }
 
-        if before == "200 writer" && !patched.shows_fault(request) {
+        if before.starts_with("200 writer") && !patched.shows_fault(request) {
             return Err(wrong(format!("{request} is repeated at another upstream")));
         }
 
         let Some(call) = traced(request, before, operations) else { continue };
-        assert!(original.shows_fault(request), "seed {seed}: {request}");
+        assert!(original.shows_fault(request), "{request}: {site:?}");
+        let [before, after] =
+            [&original, &patched].map(|nginx| nginx.send(request, "Outage: 1\r\n"));
+        if after != before {
+            return Err(wrong(format!("{request} failed with `{before}`, and now with `{after}`")));
+        }
         match (patched.shows_fault(request), is_claimed(&call)) {
             (true, true) => return Err(wrong(format!("{request} still fails"))),
             (false, _) if call.is_write => return Err(wrong(format!("{request} is repeated"))),
             _ => {}
         }
     }
-    Ok(calls.iter().any(is_claimed))
+    let has_split = export.files.iter().any(|file| file.after.contains("try_files /hms-no-file"));
+    Ok(match (calls.iter().any(is_claimed), has_split) {
+        (false, _) => Patch::None,
+        (true, false) => Patch::ByPath,
+        (true, true) => Patch::Split,
+    })
 }
 
 fn assert_patches_hold(seeds: Range<u64>) {
-    let results: Vec<Result<bool, String>> = seeds.clone().map(|seed| check(seed, false)).collect();
-    let with_traps: Vec<_> = seeds.step_by(2).map(|seed| check(seed, true)).collect();
-    let errors = results.iter().chain(&with_traps).filter_map(|result| result.as_ref().err());
-    let wrong: Vec<&str> = errors.map(String::as_str).collect();
-    let patched = results.iter().filter(|result| **result == Ok(true)).count();
+    let results = Vec::from_iter(seeds.clone().map(|seed| check_drawn(seed, false)));
+    let with_traps = Vec::from_iter(seeds.step_by(2).map(|seed| check_drawn(seed, true)));
+    let all = results.iter().chain(&with_traps).flatten();
+    let wrong = Vec::from_iter(all.filter_map(|result| result.as_ref().err()).map(String::as_str));
+    let patched = results.iter().filter(|[plain, _]| *plain != Ok(Patch::None)).count();
+    let split = results.iter().filter(|[_, rest]| *rest == Ok(Patch::Split)).count();
     let counts = format!(
-        "of {}, {patched} are patched well; with {} traps more, {} are patched wrongly",
+        "of {}, {patched} are patched, and {split} split for shared paths; with {} traps more, {} \
+         patches are wrong",
         results.len(),
         with_traps.len(),
         wrong.len()
     );
     println!("{counts}");
     assert!(wrong.is_empty(), "{counts}:\n{}", wrong.join("\n"));
-    assert!(2 * patched >= results.len(), "{counts}");
+    assert!(2 * patched >= results.len() && 3 * split >= results.len(), "{counts}");
+}
+
+#[test]
+#[ignore = "needs nginx"]
+fn a_patch_of_nginx_that_splits_methods_keeps_error_pages_headers_and_access_rules() {
+    let requests = requests(&mut Streams::new(Seed(1)).draw(Purpose::named("test/mounts"), 0, 0));
+    let operations = [&OPERATIONS[..], &REST_WRITES].concat();
+    for server in SPLIT_SERVERS {
+        assert_eq!(check(Site::of(server), &requests, &operations), Ok(Patch::Split), "{server}");
+    }
 }
 
 #[test]

@@ -151,3 +151,14 @@ fn an_import_keeps_the_search_from_what_its_files_cannot_take() {
     assert_eq!(offered("mode http\n  balance source"), [false, true]);
     assert_eq!(offered("mode tcp"), [true, false]);
 }
+
+#[test]
+fn a_route_that_is_stated_to_be_idempotent_is_retried_although_it_calls_a_write() {
+    let calling =
+        "method = 'GET', idempotent = true, call = [{ service = 'log', idempotent = false }] }";
+    let scenario = SCENARIO.replace("method = \"GET\" }", calling) + "[[service]]\nname = 'log'\n";
+    let (_, stated) = evolve(&scenario, "extends = 'istio'", &["--genes", "retry.errors"]);
+    assert!(optimized(&stated, "error_rate") < 0.05, "{stated:#}");
+    assert_eq!(optimized(&stated, "duplicate_writes"), 0.0);
+    assert!(stated["notes"].to_string().contains("`idempotent = true`: bank get"), "{stated:#}");
+}

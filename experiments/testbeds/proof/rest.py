@@ -86,16 +86,23 @@ def search(original: Variant, out: Path, hms: str) -> list[Variant]:
     ]
 
 
-async def measure(variant: Variant, out: Path, venv: Path, postgres: Postgres) -> None:
+async def measure(
+    variant: Variant, out: Path, venv: Path, postgres: Postgres, restarts: asyncio.Lock
+) -> None:
     """Runs the cases that have no result with this configuration yet."""
     cases = [case for fault in variant.faults for case in variant.cases(out, fault)]
     cases = [case for case in cases if not result_of(case)]
     async with contextlib.AsyncExitStack() as cleanup:
         application = Application(variant.server, out / variant.name, venv, postgres, cleanup)
         if cases:
-            await application.start()
+            async with restarts:
+                await application.start()
         for case in cases:
-            result = [case.configuration, dataclasses.asdict(await application.run(case))]
+            # Replicas that load at the same time would take all cores.
+            is_restart = case.fault is not None and case.fault.kind == "down"
+            async with restarts if is_restart else contextlib.nullcontext():
+                measurement = await application.run(case)
+            result = [case.configuration, dataclasses.asdict(measurement)]
             (case.folder / "result.json").write_text(json.dumps(result))
 
 
@@ -151,7 +158,8 @@ async def main(out: Path, venv: Path, hms: str) -> int:
         await asyncio.gather(*(trace(server, text, out, venv, postgres) for server in SERVERS))
         patches = await asyncio.to_thread(search, original, out, hms)
         variants = [original, *patches, *others]
-        await asyncio.gather(*(measure(variant, out, venv, postgres) for variant in variants))
+        restarts = asyncio.Lock()
+        await asyncio.gather(*(measure(it, out, venv, postgres, restarts) for it in variants))
 
     columns = [column(variant, out, hms) for variant in variants]
     rows = [["fault", *(variant.name for variant in variants)], ["---"] * (1 + len(variants))]

@@ -37,7 +37,7 @@ from testbed import Case, Process, move_ports, reserve_port, send_load, start_pr
 SERVERS = {
     "gunicorn": f"gunicorn ihatemoney.wsgi --no-control-socket --workers {WORKERS} --bind",
     "uWSGI": f"uwsgi --module ihatemoney.wsgi --master --processes {WORKERS} --lazy-apps "
-    "--die-on-term --enable-threads --http-socket",
+    "--die-on-term --enable-threads --reuse-port --http-socket",
 }
 PROJECT = "/api/projects/trip"
 MEMBERS = 3
@@ -88,7 +88,7 @@ class Application:
 
     async def start(self) -> None:
         self.folder.mkdir(parents=True, exist_ok=True)
-        await self.postgres.sql(f"CREATE DATABASE {self.database}", "template1")
+        await self.postgres.sql(f"CREATE DATABASE {self.database}")
         database = await listen(self.relay.serve, self.cleanup)
         collector = await listen(self.collect, self.cleanup)
         settings = self.folder / "settings.cfg"
@@ -119,9 +119,6 @@ class Application:
     def start_replica(self, number: int) -> None:
         name = f"{SERVICE}-{number}"
         command = [*self.command.split(), f"127.0.0.1:{self.ports[PORT + 1 + number]}"]
-        if "uwsgi" in command:
-            # The port is reserved by a socket that allows this.
-            command.insert(1, "--reuse-port")
         environment = self.environment | {"PGAPPNAME": name}
         process = Process(command, self.folder / f"{name}.log", cwd=self.folder, env=environment)
         self.cleanup.callback(process.end)
@@ -205,7 +202,7 @@ class Application:
         if request.is_write:
             ((method, path),) = draws.choices(list(WRITES), list(WRITES.values()))
             text = secrets.token_hex(8)
-            fields = bill(text) if "bills" in path else {"name": text}
+            fields = bill(text) if "bills" in path else {"name": text, "activated": True}
         message = http_message(method, PROJECT + path.format(**ids), self.authorization, fields)
         return await exchange(self.ports[PORT], message, PATIENCE)
 

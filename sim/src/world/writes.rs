@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use hashbrown::hash_table::{Entry, HashTable};
 use hms_machine::{Duration, Instant, Machine, ServiceId};
 use hms_scenario::model::Scenario;
 
@@ -46,8 +47,9 @@ impl Writes {
 #[derive(Clone, Debug, Default)]
 struct RecentIds {
     since: Instant,
-    newer: BTreeSet<u64>,
-    older: BTreeSet<u64>,
+    /// Nothing iterates over these, so their order reaches no result.
+    newer: HashTable<u64>,
+    older: HashTable<u64>,
 }
 
 impl RecentIds {
@@ -57,7 +59,12 @@ impl RecentIds {
             self.older = std::mem::take(&mut self.newer);
             self.since = now;
         }
-        self.newer.insert(id) && !self.older.contains(&id)
+        // The ids of a load are consecutive, and the table needs high bits that differ.
+        let hash = |id: &u64| id.wrapping_mul(0x9E37_79B9_7F4A_7C15);
+        let is_id = |other: &u64| *other == id;
+        let Entry::Vacant(entry) = self.newer.entry(hash(&id), is_id, hash) else { return false };
+        entry.insert(id);
+        self.older.find(hash(&id), is_id).is_none()
     }
 }
 

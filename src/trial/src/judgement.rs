@@ -449,7 +449,11 @@ impl Paired {
 
 #[cfg(test)]
 mod tests {
+    use hms_machine::Duration;
+    use hms_stack::Value;
+
     use super::*;
+    use crate::settings::{Scope, with_setting};
 
     /// The severity of a figure, from one case with these entries on each side.
     fn severity(
@@ -496,6 +500,32 @@ mod tests {
         let rise = paired.weighted(vec![0.2, 1.8]).worst(Figure::Errors);
         assert!((rise.before - 0.03).abs() + (rise.after - 0.18).abs() < 1e-9, "{rise:?}");
         assert_eq!(rise.severity(), Some(Severity::Harm));
+    }
+
+    #[test]
+    fn one_duplicate_is_harm_only_if_the_change_repeats_writes_under_a_further_condition() {
+        let text = "version = 1\ncluster.nodes = 2\nservice = [{ name = 'shop', replicas = 2 }]\n\
+                    load = [{ service = 'shop', arrivals = '9/s', idempotent = false }]";
+        let scenario = hms_scenario::parse(text, &|_| Err(String::new())).unwrap().scenario;
+        let nginx = crate::parse_stack("extends = 'nginx'").unwrap();
+        let judged = |key, value, duplicate_writes| {
+            let changed = with_setting(&nginx, &Scope::ALL_CALLS, key, value);
+            let [before, after] = [0.0, duplicate_writes].map(|duplicate_writes| {
+                let entries = vec![Entry { duplicate_writes, ..Entry::default() }];
+                [Arc::new(Impact { entries, ..Impact::default() })]
+            });
+            let paired = Paired::new(Occasion::Fault, before, after);
+            let rise =
+                paired.caused_by(&scenario, [&nginx, &changed]).worst(Figure::DuplicateWrites);
+            (rise.severity(), rise.needs_no_test())
+        };
+
+        let [on, off] = [true, false].map(Value::Switch);
+        let second = Value::Duration(Duration::from_secs(1));
+        assert_eq!(judged("passive_check.enabled", off, 1e-4), (None, false));
+        assert_eq!(judged("passive_check.enabled", off, 1e-2), (Some(Severity::Harm), false));
+        assert_eq!(judged("retry.errors", on, 1e-4), (Some(Severity::Harm), true));
+        assert_eq!(judged("timeout", second, 1e-4), (Some(Severity::Harm), true));
     }
 
     #[test]

@@ -1,21 +1,28 @@
 //! Finds the queue in front of a server whose spans begin only when a worker takes a request.
 //!
 //! Under gunicorn or uWSGI, a request waits in the backlog of a socket, where no span sees it. But the
-//! worker that ends one request then begins the next at once. Such *handovers* show the queue, their
-//! level shows the workers, and their gaps show the time that a worker needs outside the spans.
+//! worker that ends one request then begins the next after a nearly constant gap. Such *handovers* show
+//! the queue, and their level shows the workers. The gap is what a worker does outside the spans, such
+//! as a rollback.
 
 use hms_machine::sorted::SortedMap;
+use hms_machine::statistics::average;
 
 use super::times::quantile;
 use super::visits::{Visit, Visits};
-use crate::traces::{Runtime, Symbol};
+use crate::traces::{Instance, Runtime, Symbol};
 
-/// The gaps that are tried as handovers, as shares of the mean time between a replica's requests.
-const WINDOWS: [f64; 4] = [0.025, 0.05, 0.1, 0.2];
+/// Handovers are a spike among the gaps between an end and the next start. These widths are tried, up
+/// to a longest gap; all as shares of the mean time between a server's requests.
+const WIDTHS: [f64; 4] = [0.0125, 0.025, 0.05, 0.1];
+const GAP_MAX: f64 = 0.4;
+/// Requests at a fixed pace give spikes too. The times between random ones differ from their mean
+/// by more than this share of it.
+const VARIATION_MIN: f64 = 0.4;
 /// Handovers must exceed what chance gives by this many standard deviations, and by this factor.
 const DEVIATIONS_MIN: f64 = 4.0;
 const FACTOR_MIN: f64 = 2.0;
-/// If more of the ends at the highest level are handovers, a load test waits for its responses.
+/// If more of all ends are handovers at the highest level, a load test waits for its responses.
 const HANDOVER_SHARE_MAX: f64 = 0.85;
 
 /// A queue that the traces lack.
@@ -65,25 +72,22 @@ pub(super) fn find(visits: &mut Visits) -> SortedMap<Symbol, Backlog> {
 
 impl Backlog {
     fn of(visits: &[&mut Visit]) -> Option<Backlog> {
+        if is_load_test(visits) {
+            return None;
+        }
         let mut by_server: SortedMap<_, Vec<(u64, u64)>> = SortedMap::new();
         for visit in visits {
-            let span = (visit.start, visit.start + visit.duration.max(1));
-            by_server.entry((visit.instance.replica, visit.port)).or_default().push(span);
+            // Processes that share a host and a port are the workers of one server.
+            let Instance { replica, process, host, .. } = visit.instance;
+            let name = if replica == process { host } else { replica };
+            by_server.entry((name, visit.port)).or_default().push(span_of(visit));
         }
         let servers = by_server.len() as u32;
         let mut ends = Vec::new();
         let levels =
             Vec::from_iter(by_server.into_values().map(|spans| add_ends(spans, &mut ends)));
-        // One client that sends its requests in a row looks like a single worker.
-        if levels == [1] {
-            return None;
-        }
-
         let (full, others): (Vec<&End>, Vec<&End>) = ends.iter().partition(|end| end.is_full);
         let mut gaps = handovers(&full);
-        if gaps.len() as f64 > HANDOVER_SHARE_MAX * full.len() as f64 {
-            return None;
-        }
         let has_others = !handovers(&others).is_empty();
         let most = levels.into_iter().max()?;
         match (gaps.is_empty(), has_others) {
@@ -107,30 +111,58 @@ fn add_ends(spans: Vec<(u64, u64)>, all: &mut Vec<End>) -> u32 {
 
     let begun = Vec::from_iter(ends.iter().map(|end| starts.partition_point(|start| start < end)));
     let most = begun.iter().enumerate().map(|(ended, begun)| begun - ended).max().unwrap_or(0);
-    let mut is_refilling = false;
     for (ended, (end, begun)) in ends.iter().zip(&begun).enumerate() {
         let Some(next) = starts.get(*begun) else { break };
-        // A start counts once: for the first of the ends before it.
-        if !is_refilling {
-            all.push(End { is_full: begun - ended == most, gap: (next - end) as f64, spacing });
-        }
-        is_refilling = ends.get(ended + 1).is_some_and(|later| later <= next)
-            && ((next - end) as f64) < WINDOWS[WINDOWS.len() - 1] * spacing;
+        all.push(End { is_full: begun - ended == most, gap: (next - end) as f64, spacing });
     }
     most as u32
 }
 
+fn span_of(visit: &Visit) -> (u64, u64) {
+    (visit.start, visit.start + visit.duration.max(1))
+}
+
+/// Whether requests come at a fixed pace, or each as soon as a client has its last response.
+fn is_load_test(visits: &[&mut Visit]) -> bool {
+    let mut starts = Vec::from_iter(visits.iter().map(|visit| visit.start));
+    starts.sort_unstable();
+    let times = starts.array_windows().map(|[start, next]| (next - start) as f64);
+    let mean = average(times.clone());
+    let is_random = average(times.map(|time| (time - mean).abs())) > VARIATION_MIN * mean;
+
+    let mut ends = Vec::new();
+    let most = add_ends(visits.iter().map(|visit| span_of(visit)).collect(), &mut ends);
+    let full = Vec::from_iter(ends.iter().filter(|end| end.is_full));
+    !is_random
+        || most == 1
+        || handovers(&full).len() as f64 > HANDOVER_SHARE_MAX * ends.len() as f64
+}
+
 /// The gaps of the handovers among some ends; none if chance explains them. By chance, a start is as
-/// likely in a short window after an end as in the next window of that length.
+/// likely in a short window after an end as in the windows beside it.
 fn handovers(ends: &[&End]) -> Vec<f64> {
-    let within = |share: f64| ends.iter().filter(move |end| end.gap <= share * end.spacing);
-    let deviations = |window: f64| {
-        let soon = within(window).count() as f64;
-        let later = within(2.0 * window).count() as f64 - soon;
-        if soon > FACTOR_MIN * later { (soon - later) / (soon + later).sqrt() } else { 0.0 }
+    let mut shares = Vec::from_iter(ends.iter().map(|end| end.gap / end.spacing));
+    shares.sort_unstable_by(f64::total_cmp);
+    let below = |limit: f64| shares.partition_point(|share| *share < limit) as f64;
+    let deviations = |&(from, width): &(f64, f64)| {
+        let [before, within, after] = [-1.0, 0.0, 1.0]
+            .map(|step| below(from + (step + 1.0) * width) - below(from + step * width));
+        let beside = before.max(after);
+        if within > FACTOR_MIN * beside {
+            (within - beside) / (within + beside).sqrt()
+        } else {
+            0.0
+        }
     };
-    let clearest =
-        WINDOWS.into_iter().max_by(|one, other| deviations(*one).total_cmp(&deviations(*other)));
-    let window = clearest.filter(|window| deviations(*window) >= DEVIATIONS_MIN);
-    window.into_iter().flat_map(within).map(|end| end.gap).collect()
+
+    let windows = WIDTHS.into_iter().flat_map(|width| {
+        let starts = (0..).map(move |step| (f64::from(step) * width / 2.0, width));
+        starts.take_while(|(from, _)| *from < GAP_MAX)
+    });
+    let clearest = windows.max_by(|one, other| deviations(one).total_cmp(&deviations(other)));
+    let Some((from, width)) = clearest.filter(|window| deviations(window) >= DEVIATIONS_MIN) else {
+        return Vec::new();
+    };
+    let within = ends.iter().filter(|end| (from..from + width).contains(&(end.gap / end.spacing)));
+    within.map(|end| end.gap).collect()
 }

@@ -83,8 +83,11 @@ fn may_repeat(outer: &Span, inner: &Span, spans: &Spans) -> bool {
         Some((one, other)) => one == other,
         None => verb(outer) == verb(inner),
     };
-    is_within
-        && is_same_query
-        && outer.service == inner.service
-        && first.is_key_value == second.is_key_value
+    // One library may name the host where the other names only the product.
+    let is_same_store = match [first, second].map(|side| side.address.host) {
+        [0, 0] => first.peer == second.peer,
+        [0, _] | [_, 0] => first.is_key_value == second.is_key_value,
+        [one, other] => one == other && first.peer == second.peer,
+    };
+    is_within && is_same_query && is_same_store && outer.service == inner.service
 }

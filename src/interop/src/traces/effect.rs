@@ -46,6 +46,9 @@ const COMMAND_WRITES: &str = "insert update delete merge upsert replace create a
 /// With one of these, a query locks or changes data.
 const WRITING_CLAUSES: &str = "insert update delete merge into share updlock nextval setval \
     pg_advisory_lock pg_advisory_xact_lock $out $merge";
+/// With one of these, each run of an insert has a new key, and meets no conflict.
+const NEW_KEYS: &str = "gen_random_uuid uuid uuid_generate_v1 uuid_generate_v4 uuidv4 uuidv7 random \
+    rand randomblob";
 
 const READING_VERBS: &str = "get list search read find fetch query lookup describe count check \
     exists is has show select scan retrieve browse watch";
@@ -98,7 +101,8 @@ pub(super) fn is_sql_setting(statement: &str) -> bool {
 
 /// Whether all that a statement writes are inserts that do nothing on a conflict.
 fn only_ensures(statement: &str) -> bool {
-    let words = Vec::from_iter(tokens(statement).map(str::to_ascii_lowercase));
+    let lowercase = statement.to_ascii_lowercase();
+    let words = Vec::from_iter(tokens(&lowercase));
     let count = |phrase: &[&str]| words.windows(phrase.len()).filter(|own| *own == phrase).count();
     let inserts = count(&["insert"]);
     let guarded = count(&["on", "conflict"]).min(count(&["do", "nothing"]))
@@ -106,10 +110,16 @@ fn only_ensures(statement: &str) -> bool {
         + count(&["insert", "or", "ignore"]);
 
     let is_other_write =
-        |word: &String| is_among(word, WRITING_CLAUSES) && !is_among(word, "insert into");
+        |word: &&str| is_among(word, WRITING_CLAUSES) && !is_among(word, "insert into");
+    let mut new_keys = NEW_KEYS.split(' ');
+    let last_query = words.rsplit(|word| *word == "nothing").next().unwrap_or_default();
+    let has = |wanted| last_query.contains(&wanted);
+    let calls_a_function = has("select") && !has("from");
     let mut verbs = statement.split(';').filter_map(|command| tokens(command).next());
     guarded >= inserts.max(count(&["into"])).max(1)
         && !words.iter().any(is_other_write)
+        && !new_keys.any(|name| lowercase.contains(&format!("{name}(")))
+        && !calls_a_function
         && verbs.all(|verb| is_among(verb, "insert with") || is_among(verb, SESSION_COMMANDS))
 }
 
@@ -261,6 +271,8 @@ mod tests {
             "INSERT",
             "INSERT INTO t VALUES ('on conflict do nothing')",
             "INSERT INTO t VALUES (1) ON CONFLICT (a) DO UPDATE SET n = t.n + 1",
+            "INSERT INTO t VALUES (gen_random_uuid()) ON CONFLICT DO NOTHING",
+            "WITH a AS (INSERT INTO t VALUES (1) ON CONFLICT DO NOTHING) SELECT charge(7)",
             "INSERT INTO t VALUES (nextval('s')) ON CONFLICT DO NOTHING",
             "INSERT INTO t VALUES (1) ON CONFLICT DO NOTHING; INSERT INTO log VALUES (1)",
             "INSERT INTO t VALUES (1) ON CONFLICT DO NOTHING; SELECT charge(7)",

@@ -44,7 +44,14 @@ pub fn may_repeat_more(scenario: &Scenario, before: &Configuration, after: &Conf
     let writes = scenario.writes();
     let is_repeated_more = |call: &StatedCall<'_>| {
         let [old, new] = [before, after].map(|stack| stack.with_settings(&call.settings(stack)));
-        Resends::of(call, after).exceed(&Resends::of(call, before))
+        let resends = Resends::of(call, after);
+        // A time of 0 sets no limit.
+        let [old_limit, new_limit] =
+            [&old, &new].map(|stack| (stack.retry.within.is_zero(), stack.retry.within));
+        let is_less_limited = new_limit > old_limit
+            || (old.retry_budget.enabled && new.retry_budget != old.retry_budget);
+        resends.exceed(&Resends::of(call, before))
+            || (is_less_limited && resends.conditions().contains(&true))
             || (new.retry.unavailable && !old.retry.unavailable)
             || (new.hedge.enabled && new.hedge != old.hedge)
     };

@@ -1,6 +1,7 @@
 mod clock;
 mod conventions;
 mod identity;
+mod instrumentation;
 mod periods;
 pub(crate) mod pools;
 mod routes;

@@ -126,18 +126,62 @@ fn a_second_export_edits_the_locations_of_the_first() {
 
 #[test]
 fn no_location_is_added_that_would_repeat_a_write_or_handle_a_request_differently() {
+    // A HEAD has no split by method to fall back on.
     for (in_root, locations, read, reason) in [
-        (PASS, "", "GET /a/name", "same path"),
-        (PASS, "", "GET /b; return 200", "no plain `path`"),
-        (PASS, "", "GET /b;}", "no plain `path`"),
-        (PASS, r"location ~ /\. { deny all; }", "GET /b/{id}", "another location"),
-        ("if ($http_bot) { return 403; } proxy_pass http://api;", "", "GET /b", "not inherited"),
+        (PASS, "", "HEAD /a/name", "same path"),
+        (PASS, "", "HEAD /b; return 200", "no plain `path`"),
+        (PASS, "", "HEAD /b;}", "no plain `path`"),
+        (PASS, r"location ~ /\. { deny all; }", "HEAD /b/{id}", "another location"),
+        ("if ($http_bot) { return 403; } proxy_pass http://api;", "", "HEAD /b", "not inherited"),
         ("proxy_pass http://api/a/;", "", "GET /a/b", "changes the path"),
+        ("if ($http_bot) { expires 1h; } proxy_pass http://api;", "", "GET /a/name", "`if`"),
+        ("rewrite ^/v1(/.*) $1 break; proxy_pass http://api;", "", "GET /a/name", "`rewrite`"),
+        ("set $args a=1; proxy_pass http://api;", "", "GET /a/name", "`set $args`"),
+        ("auth_request /auth; proxy_pass http://api;", "", "GET /a/name", "would run twice"),
+        ("limit_except GET { deny all; } proxy_pass http://api;", "", "GET /b", "`limit_except`"),
+        ("return 404;", "location /a { location /a/ { PASS } }", "GET /a/name", "in a server"),
     ] {
-        let export =
-            export_retries_of_reads(&site(in_root, locations), &[read, "PUT /a/name"].map(request));
+        let calls = [request(read), request("PUT /a/name")];
+        let calls =
+            calls.map(|call| Call { is_write: call.wire.method.as_deref() == Some("PUT"), ..call });
+        let export = export_retries_of_reads(&site(in_root, locations), &calls);
         assert!(export.files.is_empty() && export.applied.is_empty(), "{export:?}");
         assert!(export.unsupported[0].reason.contains(reason), "{export:?}");
+    }
+}
+
+#[test]
+fn a_get_is_split_from_a_write_on_its_path_and_from_a_get_that_writes() {
+    let vote = Call { is_write: true, ..request("GET /vote") };
+    let calls = [request("GET /a/{id}"), request("PUT /a/{id}"), request("GET /b"), vote];
+    for (calls, locations) in [(&calls[..3], 2), (&calls[..], 4)] {
+        let files = site(PASS, "");
+        let export = export_retries_of_reads(&files, calls);
+        assert_eq!(export.unsupported, []);
+        assert_eq!(export.files[0].after.matches("location").count(), locations, "{export:?}");
+
+        let found = import_for(&patched(&files, &export), calls);
+        let reads = Vec::from_iter(calls.iter().map(|call| !call.is_write));
+        assert_eq!(switches(&found.settings, calls, "retry.errors"), reads);
+        assert_eq!(found.coverage.undecided, []);
+    }
+}
+
+#[test]
+fn a_split_by_an_error_page_gives_each_method_the_settings_of_its_location() {
+    let calls = ["GET /a/{id}", "PUT /a/{id}", "POST /a"].map(request);
+    for (condition, retried) in [
+        ("($request_method !~ ^(GET|HEAD)$)", [true, false, false]),
+        ("( $request_method = \"PUT\" )", [true, false, true]),
+        ("($request_method ~* ^p)", [true, false, false]),
+    ] {
+        let root = format!(
+            "error_page 418 = @write; if {condition} {{ return 418; }} {PASS} \
+             proxy_next_upstream http_500;"
+        );
+        let found = import_for(&site(&root, "location @write { PASS }"), &calls);
+        assert_eq!(switches(&found.settings, &calls, "retry.errors"), retried, "{condition}");
+        assert_eq!(found.coverage.undecided, [], "{condition}");
     }
 }
 
@@ -176,7 +220,9 @@ fn a_file_does_not_stand_in_for_one_of_its_name_in_another_folder() {
 
 #[test]
 fn no_location_is_added_that_would_lose_a_capture_or_an_unknown_directive() {
-    let calls = ["GET /files/{name}", "PUT /name"].map(request);
+    // The GET that writes rules out a split of the whole location.
+    let vote = Call { is_write: true, ..request("GET /name") };
+    let calls = [request("GET /files/{name}"), request("PUT /name"), vote];
     for (locations, reason) in [
         ("location ~ ^/(files|name)(/[^/]+)? { proxy_set_header Name $2; PASS }", "capture"),
         ("proxy_set_header Name ${1}; location ~ ^/(files|name) { PASS }", "capture"),

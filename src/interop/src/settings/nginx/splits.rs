@@ -4,7 +4,7 @@
 //!
 //! ```nginx
 //! if ($request_method != GET) {}   # `try_files` does not apply within an `if`.
-//! try_files "" @reads;
+//! try_files /hms-no-file @reads;
 //!
 //! error_page 418 = @writes;
 //! if ($request_method != GET) { return 418; }
@@ -17,6 +17,9 @@ use super::nesting::{is_inherited, not_inherited};
 use super::routes::{Route, Routes, is_setting};
 use super::syntax::Directive;
 
+/// A file below the `root` that does not exist. An empty name would be the root, which may be a file.
+const NO_FILE: &str = "/hms-no-file";
+
 /// How a location that passes requests on hands some methods to another.
 pub(super) struct Split<'a> {
     /// The `if` that tests the method.
@@ -28,7 +31,7 @@ pub(super) struct Split<'a> {
 impl<'a> Split<'a> {
     /// The lines that hand the GET requests of a location to the one with this name.
     pub(super) fn lines(name: &str) -> [String; 2] {
-        ["if ($request_method != GET) {}".to_owned(), format!("try_files \"\" {name};")]
+        ["if ($request_method != GET) {}".to_owned(), format!("try_files {NO_FILE} {name};")]
     }
 
     /// The name of the other location, with its `@`.
@@ -80,7 +83,7 @@ impl<'a> Routes<'a> {
             let handover = match condition.children() {
                 [] => own
                     .named("try_files")
-                    .find(|files| files.words.len() == 3 && files.word(1).is_empty())?,
+                    .find(|files| files.words.len() == 3 && files.word(1) == NO_FILE)?,
                 [only] if only.word(0) == "return" => self.page_of(block, only.word(1))?,
                 _ => return None,
             };
@@ -155,6 +158,16 @@ impl<'a> Routes<'a> {
             return Err(format!("the `{name}` at {} would run twice", twice.place()));
         }
 
+        // nginx then builds the path anew, and escapes that of a request which was handed on.
+        let mut around =
+            self.ancestry(route.block).flat_map(|at| self.blocks[at].with_conditional());
+        if let Some(set) = around.find(|own| own.word(0) == "set" && own.word(1) == "$args") {
+            return Err(format!(
+                "the `set $args` at {} would change how paths are spelled",
+                set.place()
+            ));
+        }
+
         let children = route.location.children();
         let can_copy = |own: &Directive<'_>| match own.word(0) {
             // A copy of an `include` brings all that the file has.
@@ -163,6 +176,8 @@ impl<'a> Routes<'a> {
             }
             "if" => always_returns(own),
             "set" => true,
+            // It would skip the `if` that keeps the writes.
+            "rewrite" if own.word(3) == "break" => false,
             _ => is_inherited(own) || self.is_idle_rewrite(route, own, template),
         };
         if let Some(own) = block.directives.iter().find(|own| !can_copy(own)) {
