@@ -83,11 +83,14 @@ fn a_read_that_shares_its_path_is_retried_and_a_review_reads_the_split() {
             "",
             "no_harm_found",
         ),
-        ("if ($request_method = GET) {}\ntry_files /hms-no-file @other;", retry, "harm"),
+        ("if ($request_method = GET) {}\ntry_files /hms-no-file @other;", retry, "not_judged"),
     ] {
         let split = format!("{root}\n{PASS}\n}}\nlocation @other {{\n{PASS}\n{named}");
         let found = review(&bench, &site.replace(PASS, &split));
         assert_eq!(found["verdict"], verdict, "{root}: {found:#}");
+        let names_write =
+            found["not_judged"].to_string().contains("(PUT /items/{id}) gain a retry");
+        assert_eq!(names_write, verdict == "not_judged", "{root}: {found:#}");
     }
 }
 
@@ -96,7 +99,7 @@ fn advice_and_export_name_the_reads_that_no_split_can_reach() {
     let site = site("location / {\nauth_request /auth;\nPASS\n}");
     let bench = traced(&site, &["GET /items/{id}", "PUT /items/{id}", "GET /about"]);
     search(&bench, "site.conf");
-    let sentence = "33.3 % of the requests to app only read, but are left without the new retries: \
+    let sentence = "3 % of the requests to app only read, but are left without the new retries: \
                     GET /items/{id}";
     assert!(read(&bench, "out/report.md").contains(sentence));
     let export = hms(&bench, "export out --to nginx --patch site.conf");

@@ -84,11 +84,15 @@ fn a_proxy_does_not_retry_the_calls_to_a_database_that_is_not_behind_it() {
 }
 
 #[test]
-fn retries_are_offered_only_for_a_path_that_no_repeatable_write_shares() {
+fn retries_are_offered_only_for_a_read_that_its_path_or_method_tells_from_every_write() {
     let bench = behind(NGINX);
     assert!(hms(&bench, "evolve my.toml --dry-run").ok().contains("retry.errors"));
-    bench.write("my.toml", &read(&bench, "my.toml").replace("GET /like", "PUT /posts/all"));
-    assert!(!hms(&bench, "evolve my.toml --dry-run").ok().contains("retry.errors"));
+    let model = read(&bench, "my.toml");
+    for (write, is_offered) in [("PUT /posts/all", true), ("GET /posts/{id}", false)] {
+        bench.write("my.toml", &model.replace("GET /like", write));
+        let genes = hms(&bench, "evolve my.toml --dry-run");
+        assert_eq!(genes.ok().contains("retry.errors"), is_offered, "{write}");
+    }
 }
 
 #[test]

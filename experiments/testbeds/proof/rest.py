@@ -76,7 +76,7 @@ def search(original: Variant, out: Path, hms: str) -> list[Variant]:
     for seed in map(str, SEARCH_SEEDS):
         workbench = workbench_for(dataclasses.replace(original, name=f"search-{seed}"), out, hms)
         workbench.import_system("traces.otlp", PATIENCE, "model")
-        advice = workbench.search("model.toml", "--seed", seed)
+        advice = workbench.search("model.toml", "--seed", seed, "--fresh")
         print(f"seed {seed}: {advice.verdict}", flush=True)
         if advice.patch:
             seeds.setdefault(workbench.apply(advice.patch), []).append(seed)

@@ -44,7 +44,8 @@ impl Calls<'_> {
             }
         }
 
-        let traced = passage::paths(self.known.iter().map(|operation| &operation.wire));
+        let traced =
+            self.known.iter().map(|operation| passage::request_line(&operation.wire)).collect();
         let mut passages = Vec::new();
         for operation in self.known {
             let passage = Passage::of(
@@ -82,7 +83,9 @@ impl Calls<'_> {
     fn note_unlocated(&self, passages: &[Passage], found: &mut SystemSettings) {
         let operations = self.known.iter().zip(passages);
         let unlocated = operations.filter(|(_, passage)| passage.modelled().is_none());
-        let paths = passage::paths(unlocated.map(|(operation, _)| &operation.wire));
+        let paths = SortedSet::from_iter(
+            unlocated.filter_map(|(operation, _)| operation.wire.path.as_deref()),
+        );
         let heading = format!(
             "no location passes these paths to `{}`, so they have nginx's default timeouts and retries",
             self.name

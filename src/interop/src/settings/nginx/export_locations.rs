@@ -12,7 +12,7 @@ use hms_settings::Part::NginxLocation;
 
 use super::export::add_after;
 use super::includes;
-use super::passage::{self, Passage};
+use super::passage::{self, Passage, RequestLine};
 use super::routes::{MODELLED, Route, Routes};
 use super::services::{self, CONDITIONS, Policy, Service};
 use super::syntax::Directive;
@@ -80,7 +80,7 @@ impl<'a> Locations<'a> {
         let only_posts = self.service.is_grpc() || calls.all(|call| call.wire.has_unsafe_method());
         let to = targets[0].calls[0].to.clone();
         let calls = self.request.calls.iter().filter(|call| call.to == to);
-        let traced = passage::paths(calls.map(|call| &call.wire));
+        let traced = calls.map(|call| passage::request_line(&call.wire)).collect();
         let positions: Vec<Vec<usize>> =
             targets.iter_mut().map(|target| self.locate(target, &traced, only_posts)).collect();
 
@@ -158,7 +158,7 @@ impl<'a> Locations<'a> {
     fn locate(
         &mut self,
         target: &mut Target<String>,
-        traced: &SortedSet<&str>,
+        traced: &SortedSet<RequestLine<'_>>,
         only_posts: bool,
     ) -> Vec<usize> {
         let routes = &self.service.routes;

@@ -254,11 +254,10 @@ fn websockets(
     };
     (0..service.routes.len()).find(|position| upgrades(*position))?;
 
-    let traced = passage::paths(known.iter().map(|operation| &operation.wire));
-    let is_shared = |path: &&str| {
-        passage::Passage::of(all, service, (Some("GET"), Some(path)), &traced)
-            .positions()
-            .any(upgrades)
+    let traced = known.iter().map(|operation| passage::request_line(&operation.wire)).collect();
+    let is_shared = |line: &passage::RequestLine<'_>| {
+        line.1.is_some()
+            && passage::Passage::of(all, service, *line, &traced).positions().any(upgrades)
     };
     Some(if upgrades(0) || traced.iter().any(is_shared) {
         WebSockets::SharedTimeout

@@ -25,17 +25,22 @@ pub(super) struct Passage {
 }
 
 impl Passage {
-    /// `traced` are the paths of all operations of the service.
+    /// `traced` are the requests of all operations of the service.
     pub(super) fn of(
         all: &Routes<'_>,
         service: &Service<'_>,
-        (method, template): (Option<&str>, Option<&str>),
-        traced: &SortedSet<&str>,
+        (method, template): RequestLine<'_>,
+        traced: &SortedSet<RequestLine<'_>>,
     ) -> Passage {
         let routes = &service.routes;
         let Some(template) = template else {
             return Passage { taken: Vec::new(), undecided: (0..routes.len()).collect() };
         };
+
+        let may_be_alike =
+            |other: Option<&str>| method.zip(other).is_none_or(|(own, other)| own == other);
+        let alike = traced.iter().filter(|(other, _)| may_be_alike(*other));
+        let traced = &SortedSet::from_iter(alike.filter_map(|(_, path)| *path));
 
         let mut passage = Passage::default();
         for (position, (route, _)) in routes.iter().enumerate() {
@@ -44,7 +49,8 @@ impl Passage {
                 _ if all.leads_to(route, method, &typical(template)) == Some(true) => {
                     passage.taken.push(position);
                 }
-                // The requests of `/books/new` are none of `/books/{id}`, if both are operations.
+                // The requests of `/books/new` are none of `/books/{id}`, if both are operations of one
+                // method.
                 _ if is_of_other_operation(all.pattern(route), route, template, traced) => {}
                 _ => passage.undecided.push(position),
             }
@@ -84,13 +90,10 @@ impl Passage {
 }
 
 /// The method and the path of a call, as far as they are known.
-pub(super) fn request_line(wire: &Wire) -> (Option<&str>, Option<&str>) {
-    (wire.method.as_deref(), wire.path.as_deref())
-}
+pub(super) type RequestLine<'a> = (Option<&'a str>, Option<&'a str>);
 
-/// The paths that these calls state.
-pub(super) fn paths<'a>(wires: impl Iterator<Item = &'a Wire>) -> SortedSet<&'a str> {
-    wires.filter_map(|wire| wire.path.as_deref()).collect()
+pub(super) fn request_line(wire: &Wire) -> RequestLine<'_> {
+    (wire.method.as_deref(), wire.path.as_deref())
 }
 
 fn is_of_other_operation(
