@@ -204,7 +204,10 @@ fn nothing_is_written_where_an_unread_file_may_apply() {
         }
 
         let rules = with("snippets/rules.conf", "location ~ /\\.\n{ deny all; }");
-        assert_eq!(export_retries_of_reads(&rules, &calls).files, []);
+        // A location for the path would come before that rule. A split does not.
+        let after = patched(&rules, &export_retries_of_reads(&rules, &calls));
+        assert!(after[0].text.contains("location @hms_reads_1"), "{}", after[0].text);
+        assert!(!after[0].text.contains("/files"), "{}", after[0].text);
         let headers = with("snippets/rules.conf", "proxy_set_header Host $host;");
         assert_eq!(export_retries_of_reads(&headers, &calls).unsupported, []);
     }
@@ -291,13 +294,14 @@ fn a_location_never_stands_in_for_a_path_that_it_does_not_take() {
 fn a_location_that_two_servers_include_is_edited_once_and_only_as_both_allow() {
     let servers = "server { include app.conf; }\nserver { include app.conf; RULE }";
     let calls = ["GET /files/{name}", "PUT /name"].map(request);
-    for (rule, count) in [("", 1), (r"location ~ /\. { deny all; }", 0)] {
+    for (rule, is_split) in [("", false), (r"location ~ /\. { deny all; }", true)] {
         let [site] = site("return 404;", "");
         let text = site.text + &servers.replace("RULE", rule);
         let files =
             [source("nginx.conf", &text), source("app.conf", &format!("location / {{ {PASS} }}"))];
         let after = patched(&files, &export_retries_of_reads(&files, &calls));
-        assert_eq!(after[1].text.matches("http_500").count(), count);
+        assert_eq!(after[1].text.matches("http_500").count(), 1);
+        assert_eq!(after[1].text.contains("/files"), !is_split, "{}", after[1].text);
     }
 }
 
