@@ -36,11 +36,24 @@ pub(crate) fn importance(campaign: &Campaign, design: &Design, summary: &Summary
     let mut text = String::new();
     for figure in &campaign.objectives {
         let found = design.importance(|at| summary.mean(at, &figure.name));
-        if found.is_empty() {
-            text += &format!(
-                "{}: no effects, since it does not vary or fewer than {BLOCKS_MIN} blocks of points have it\n\n",
+        let missing = design.missing(|at| summary.mean(at, &figure.name));
+        if missing > 0 {
+            let note = format!(
+                "{missing} of {} points have no value of {}, and their blocks are left out. In the rest, \
+                 the settings are no longer independent.",
+                design.counts().0,
                 figure.name
             );
+            text += &format!("{}\n", output::wrapped("", &note).trim_end());
+        }
+        if found.is_empty() {
+            let note = format!(
+                "{}: the effects of {} cannot be measured, since it does not vary or fewer than \
+                 {BLOCKS_MIN} blocks have it at all their points.",
+                figure.name,
+                design.paths.join(", ")
+            );
+            text += &format!("{}\n\n", output::wrapped("", &note).trim_end());
             continue;
         }
 
@@ -49,8 +62,8 @@ pub(crate) fn importance(campaign: &Campaign, design: &Design, summary: &Summary
         table.load_style(NOTHING).set_header([&head, "first-order", "total", "a higher value"]);
         for (path, found) in found {
             let way = match found.direction {
-                DIRECTION_MIN.. => "raises it",
-                direction if direction <= -DIRECTION_MIN => "lowers it",
+                Some(DIRECTION_MIN..) => "raises it",
+                Some(direction) if direction <= -DIRECTION_MIN => "lowers it",
                 _ => "",
             };
             table.add_row([

@@ -10,7 +10,7 @@
 //! (indexed by) the nodes at its smaller end. A message between two nodes without such an entry
 //! costs two look-ups; only the other messages read the impairments.
 
-use hms_machine::{Distribution, Duration, Instant, NodeId};
+use hms_machine::{Distribution, Duration, Instant, NodeId, Ratio};
 use hms_scenario::model::LinkFault;
 
 use super::delay::Expected;
@@ -100,6 +100,18 @@ impl Impairments {
     pub(super) fn may_affect(&self, from: NodeId, to: NodeId) -> bool {
         let pinned = |node: NodeId| self.pins.get(node.index()).is_some_and(|&pins| pins > 0);
         !self.active.is_empty() && from != to && (pinned(from) || pinned(to))
+    }
+
+    /// Whether a fault loses, corrupts or holds every message on this link.
+    pub(super) fn silences(&self, from: NodeId, to: NodeId) -> bool {
+        let stops_all = |Impairment { effect, .. }: &Impairment| match effect {
+            Effect::Link { links, fault } if links.contains(from, to) => match fault {
+                LinkFault::Loss { share } | LinkFault::Corrupt { share } => *share == Ratio::ONE,
+                fault => matches!(fault, LinkFault::Clog),
+            },
+            Effect::Link { .. } | Effect::SlowCard { .. } => false,
+        };
+        self.may_affect(from, to) && self.active.iter().any(stops_all)
     }
 
     /// By how much faults delay a message on this link, as far as can be expected.

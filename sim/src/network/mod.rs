@@ -218,6 +218,11 @@ impl Network {
             || !self.cuts.iter().any(|(_, cut)| cut.cuts(now, from, to))
     }
 
+    /// Ground truth: whether any message can get through now.
+    pub fn carries(&self, now: Instant, from: NodeId, to: NodeId) -> bool {
+        self.reachable(now, from, to) && !self.impairments.silences(from, to)
+    }
+
     /// How long a sender waits for a confirmation of its first attempt before it sends a message
     /// again (RFC 6298, with the least variation of Linux's TCP): the mean round trip, and on top
     /// four deviations of it or 200 ms, whichever is more.

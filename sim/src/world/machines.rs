@@ -395,12 +395,12 @@ impl<M: Machine> World<M> {
         let justified = match record {
             Record::Suspected(peer) => {
                 self.nodes[node.index()].suspicions += 1;
-                !self.works(peer) || !self.network.reachable(now, peer, node)
+                !self.works(peer) || !self.network.carries(now, peer, node)
             }
             Record::Trusted(peer) => {
                 let suspicions = &mut self.nodes[node.index()].suspicions;
                 *suspicions = suspicions.saturating_sub(1);
-                self.works(peer) && self.network.reachable(now, peer, node)
+                self.works(peer) && self.network.carries(now, peer, node)
             }
             Record::AgentFailed { .. }
             | Record::AgentDegraded { .. }

@@ -1,6 +1,6 @@
 //! Messages in transit: from a sender through the network to the receiver.
 
-use hms_machine::{Instant, Machine, Message, NodeId, Purpose};
+use hms_machine::{CallOutcome, Instant, Machine, Message, NodeId, Purpose};
 
 use super::event::{Event, Flight, FlightKey, Payload};
 use super::retransmission::{Lost, ordinal};
@@ -81,7 +81,13 @@ impl<M: Machine> World<M> {
                 let bytes = self.scenario.services[reply.service.index()].reply;
                 let ordinal = ordinal(reply.attempt, reply.losses);
                 let key = MessageKey { purpose: REPLY, entity: reply.trace, ordinal };
-                (bytes, Some(key), Class::Service, 3)
+                let kind = match reply.outcome {
+                    CallOutcome::Ok if !reply.degraded => 3,
+                    CallOutcome::Ok => 5,
+                    CallOutcome::Error => 6,
+                    CallOutcome::Refused | CallOutcome::TimedOut | CallOutcome::Reset => 7,
+                };
+                (bytes, Some(key), Class::Service, kind)
             }
             Payload::State(message) => (message.bytes, Some(message.key()), Class::Service, 4),
         };
@@ -234,7 +240,8 @@ impl<T> Flight<T> {
     }
 }
 
-/// What the trace hash covers of a message, besides its time.
+/// What the trace hash covers of a message, besides its time. The `kind` is below 8, and tells a
+/// full response from a fallback, an error and a refusal.
 #[inline]
 fn digest(from: NodeId, to: NodeId, bytes: u64, kind: u64) -> u32 {
     let mixed = (u64::from(from.0) << 32 | u64::from(to.0)).wrapping_mul(0x9E37_79B9_7F4A_7C15)

@@ -14,7 +14,7 @@ use hms_scenario::model::Scenario;
 use hms_stack::Configuration;
 use hms_trial::{Detail, Prepared, StackText, Trial};
 
-use crate::input_files::{StackSource, read, read_stack_text, set_from, stack_text_at};
+use crate::input_files::{ScenarioSource, StackSource, read_stack_text, set_from, stack_text_at};
 use crate::text_files::read_text;
 
 pub use crate::input_files::InputError;
@@ -86,9 +86,22 @@ pub struct Inputs {
 impl Inputs {
     /// Reads scenario and stack from files.
     pub fn load(paths: &Paths<'_>, seed: Seed, detail: Detail) -> Result<Inputs, InputError> {
+        Inputs::load_from(&ScenarioSource::file(paths.scenario), paths, seed, detail)
+    }
+
+    /// The same with the scenario of a `source`, for which `paths` has the name.
+    ///
+    /// # Errors
+    /// [`InputError`].
+    pub fn load_from(
+        source: &ScenarioSource,
+        paths: &Paths<'_>,
+        seed: Seed,
+        detail: Detail,
+    ) -> Result<Inputs, InputError> {
         let file = paths.scenario.display().to_string();
-        let folder = paths.scenario.parent().unwrap_or(Path::new(""));
-        let text = read(paths.scenario)?;
+        let folder = source.folder();
+        let text = source.text()?;
         let stack_overrides = of_stack(paths.overrides);
         let overrides: Vec<(String, String)> = paths
             .overrides
@@ -97,10 +110,10 @@ impl Inputs {
             .cloned()
             .collect();
         let text = changed(&file, text, &overrides)?;
-        let document = parse(&file, &text, &|name| side_file(folder, name))?;
+        let document = parse(&file, &text, &|name| source.side_file(name))?;
         let stack = match (paths.stack, &document.stack) {
             (Some(path), _) => StackSource::File(path.to_owned()).text()?,
-            (None, Some(name)) => StackSource::named_in(paths.scenario, &text, name)?.text()?,
+            (None, Some(name)) => source.stack(&text, name)?.text()?,
             (None, None) => StackText {
                 name: "the default stack".to_owned(),
                 ..stack_text_at(&folder.join("stack"), String::new())

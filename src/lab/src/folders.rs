@@ -7,7 +7,7 @@ use thiserror::Error;
 use hms_inputs::shell::quoted;
 use hms_results::{ResultsError, Table, check_table};
 use hms_search::compare::variants;
-use hms_search::{CURVES, FAULTS, FRONT, GENERATIONS, HISTORY, RESULT_FILE, VERDICT};
+use hms_search::{CURVES, FAULTS, FRONT, GENERATIONS, HISTORY, RESULT_FILE, TRIALS, VERDICT};
 use hms_study::campaign;
 
 /// File that every sweep has from its beginning.
@@ -56,6 +56,12 @@ pub enum TableError {
         /// The file.
         file: String,
     },
+    /// A finished sweep lacks its effects.
+    #[error("{} has no effects: only a sweep with `sample` has them, unless an earlier release ran it", folder.display())]
+    NoEffects {
+        /// The folder.
+        folder: PathBuf,
+    },
     /// The table is written later.
     #[error("{} has no {file} yet, since {what} has not ended: the same `{command}` command continues it (--out {})", folder.display(), quoted(folder))]
     Unfinished {
@@ -100,10 +106,15 @@ impl FolderKind {
             |files: &[&'static str]| files.iter().map(|file| file.trim_suffix(ENDING)).collect();
         match self {
             FolderKind::Run => Table::ALL.map(Table::name).to_vec(),
-            FolderKind::Sweep => {
-                named(&[campaign::RUNS, campaign::INCIDENTS, campaign::CONFIGURATIONS])
+            FolderKind::Sweep => named(&[
+                campaign::RUNS,
+                campaign::INCIDENTS,
+                campaign::CONFIGURATIONS,
+                campaign::EFFECTS,
+            ]),
+            FolderKind::Search => {
+                named(&[HISTORY, GENERATIONS, FRONT, VERDICT, CURVES, FAULTS, TRIALS])
             }
-            FolderKind::Search => named(&[HISTORY, GENERATIONS, FRONT, VERDICT, CURVES, FAULTS]),
             FolderKind::Algorithms => named(&[variants::LEADERS]),
         }
     }
@@ -159,6 +170,8 @@ impl FolderKind {
             Ok(path)
         } else if self == FolderKind::Search && folder.join(RESULT_FILE).is_file() {
             Err(TableError::NotInSearch { folder: folder.to_owned(), file })
+        } else if file == campaign::EFFECTS && folder.join(campaign::RUNS).is_file() {
+            Err(TableError::NoEffects { folder: folder.to_owned() })
         } else if self == FolderKind::Run && folder.join(hms_results::MANIFEST).is_file() {
             Err(TableError::NotInRun { folder: folder.to_owned(), file })
         } else {

@@ -105,6 +105,6 @@ pub use stages::second_replicas::SecondReplicas;
 pub use stages::verdict::{Comparison, Confirmation, Finding, Outcome};
 pub use stages::{Phase, SearchProgress, analysis};
 pub use storage::no_recommendation::NoRecommendation;
-pub use storage::tables::{CURVES, FAULTS, FRONT, GENERATIONS, HISTORY, VERDICT};
+pub use storage::tables::{CURVES, FAULTS, FRONT, GENERATIONS, HISTORY, TRIALS, VERDICT};
 pub use storage::{BASE_STACK, EvolveError, Opening};
 pub use work::SearchOptions;

@@ -1,6 +1,8 @@
 //! Confirms what a user has picked from a finished search: another point, or some of its changes.
 
-use hms_study::outcomes::Size;
+use std::path::Path;
+
+use hms_study::outcomes::{Setback, Size, Table};
 
 use crate::campaign::settings::Baselines;
 use crate::genes::space::Changes;
@@ -9,17 +11,20 @@ use crate::plan::method::Stage;
 use crate::plan::tolerance::Tolerance;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::rate;
+use crate::rating::trials::Trials;
 use crate::result::files;
 use crate::result::folder::StoredResult;
 use crate::result::recommendation::Stored;
-use crate::stages::Run;
 use crate::stages::answer::SearchResult;
 use crate::stages::evolve::course::Course;
 use crate::stages::front::Point;
 use crate::stages::guard::Rejected;
+use crate::stages::{Run, Surroundings};
 use crate::storage::no_recommendation::NoRecommendation;
 use crate::storage::{EvolveError, Folder};
 use crate::work::{SearchOptions, Writing, analyze, run_in};
+
+const OTHER_SETTINGS: &str = "this version has other settings\n  fix: search again";
 
 /// What a user wants to have confirmed in place of the winner.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -58,6 +63,38 @@ pub(crate) fn again(
     confirm(folder, stored, &Pick { point: None, without }, options, writing, course, analysis)
 }
 
+/// What the gate holds against the result in a folder, whose search has had no gate.
+pub(crate) fn objection_of_gate(
+    path: &Path,
+    table: &Table<'_>,
+    tolerance: Tolerance,
+) -> Result<Option<Setback>, SearchError> {
+    let stored = StoredResult::read(path)?.ok_or(NoRecommendation::Unfinished(path.to_owned()))?;
+    let plan = plan_of(path, &stored)?;
+    let (changes, unknown) = plan.find(&stored.findings.changes);
+    if !unknown.is_empty() {
+        return Err(SearchError::Request(format!("{}: {OTHER_SETTINGS}", path.display())));
+    }
+
+    let surroundings = Surroundings::quiet(&|_| Ok(()));
+    let mut run = Run::begin(Trials::new(&plan, table), plan.last_phase(), surroundings)?;
+    run.guard.tolerance = tolerance;
+    run.objection_to(&changes)
+}
+
+/// The plan of the search in a folder.
+fn plan_of(path: &Path, stored: &StoredResult) -> Result<SearchPlan, SearchError> {
+    let findings = &stored.findings;
+    let (mut inputs, _) = Stored::read(path)?;
+    if let Some(campaign) = inputs.take_campaign(&stored.inputs, path)? {
+        return Ok(SearchPlan::of_campaign(&campaign, !findings.request.no_stress)?);
+    }
+    let mut request = findings.request.clone();
+    // Earlier releases ran more systems whole.
+    request.full_size |= inputs.size == Size::Whole && Size::is_large(&stored.inputs);
+    SearchPlan::new(&stored.inputs, &findings.baseline, &request)
+}
+
 fn confirm(
     folder: &Folder,
     stored: &StoredResult,
@@ -69,16 +106,7 @@ fn confirm(
 ) -> Result<SearchResult, SearchError> {
     let path = folder.path.as_path();
     let findings = &stored.findings;
-    let (mut inputs, _) = Stored::read(path)?;
-    let mut plan = match inputs.take_campaign(&stored.inputs, path)? {
-        Some(campaign) => SearchPlan::of_campaign(&campaign, !findings.request.no_stress)?,
-        None => {
-            let mut request = findings.request.clone();
-            // Earlier releases ran more systems whole.
-            request.full_size |= inputs.size == Size::Whole && Size::is_large(&stored.inputs);
-            SearchPlan::new(&stored.inputs, &findings.baseline, &request)?
-        }
-    };
+    let mut plan = plan_of(path, stored)?;
     let wrong = |cause: &str| SearchError::Request(format!("{}: {cause}", path.display()));
     let is_picked =
         |point: &&Point| pick.point.map_or(point.chosen, |number| number == point.point);
@@ -91,7 +119,7 @@ fn confirm(
     };
     let find = |changes: &[StoredChange]| match plan.find(changes) {
         (found, unknown) if unknown.is_empty() => Ok(found),
-        _ => Err(wrong("this version has other settings\n  fix: search again")),
+        _ => Err(wrong(OTHER_SETTINGS)),
     };
 
     // The text of a change depends on the others, so the result may word it otherwise than the point.

@@ -15,7 +15,7 @@ use crate::plan::seeds::Sample;
 use crate::plan::tolerance::Tolerance;
 use crate::plan::{SearchError, SearchPlan};
 use crate::rating::trials::Trials;
-use crate::result::{files, tables};
+use crate::result::{files, tables, trial_table};
 use crate::stages::answer::SearchResult;
 use crate::stages::{Run, SearchProgress, Surroundings};
 use crate::storage::draft::Draft;
@@ -133,6 +133,7 @@ fn write_result(
         tables::write_search(&draft.path, run.plan, run.trials.criteria(), &run.course)?;
     }
     tables::write_finalists(&draft.path, &run.trials, &run.finalists, &run.names(), &result.front)?;
+    trial_table::write([folder, &draft.path], run, result)?;
     files::write(&draft.path, run.plan, run.winner(), result)?;
 
     // An analysis does not change what is recommended.

@@ -7,8 +7,8 @@ use hms_results::Table;
 use hms_results::export::{Format, Sheet};
 use hms_results::plots::{self, Chart};
 use hms_search::folder::StoredChange;
-use hms_search::{CURVES, FAULTS, FRONT, GENERATIONS, HISTORY, VERDICT};
-use hms_study::campaign::{CONFIGURATIONS, INCIDENTS, RUNS};
+use hms_search::{CURVES, FAULTS, FRONT, GENERATIONS, HISTORY, TRIALS, VERDICT};
+use hms_study::campaign::{CONFIGURATIONS, EFFECTS, INCIDENTS, RUNS};
 
 use crate::command::Command;
 use crate::theme::GAP;
@@ -21,14 +21,16 @@ const PICTURES: [(&str, plots::Format); 2] =
 const TABLES: [(&str, Format); 2] = [("CSV", Format::Csv), ("Parquet", Format::Parquet)];
 
 /// The tables that the folder of a search or an experiment can have, with their names.
-const FILES: [(&str, &str); 10] = [
+const FILES: [(&str, &str); 12] = [
     ("Verdict", VERDICT),
     ("Generations", GENERATIONS),
     ("Curves", CURVES),
     ("Faults", FAULTS),
     ("Finalists", FRONT),
     ("Candidates", HISTORY),
+    ("Trials", TRIALS),
     ("Configurations", CONFIGURATIONS),
+    ("Effects", EFFECTS),
     ("Runs", RUNS),
     ("Incidents of all runs", INCIDENTS),
     ("Leaders", hms_search::compare::variants::LEADERS),

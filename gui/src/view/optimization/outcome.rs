@@ -150,7 +150,10 @@ fn sentence(result: &StoredResult) -> Option<String> {
         match measured.finding {
             Finding::Confirmed | Finding::ConfirmedWithWarnings => gains.push(change),
             Finding::Worse => rest += &format!(", but {change}"),
-            Finding::Inconclusive | Finding::TooSmall | Finding::NothingFound => {
+            Finding::Inconclusive
+            | Finding::TooSmall
+            | Finding::Infeasible
+            | Finding::NothingFound => {
                 rest += &format!(", with no clear change in {name}");
             }
         }

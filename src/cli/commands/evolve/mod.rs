@@ -45,7 +45,7 @@ these is refused at the start. The same command without --minutes continues the 
 
 Exit codes: 0 ok, 1 a file is damaged or nothing was chosen, 2 a file or flag is wrong, or nothing fails, 5 the time was up before the verdict, 130 interrupted.
 --json prints one object. For a scenario:
-  scenario, baseline, objective, verdict (confirmed, confirmed_with_warnings, inconclusive, too_small, worse, nothing_found), warnings, notes,
+  scenario, baseline, objective, verdict (confirmed, confirmed_with_warnings, inconclusive, too_small, worse, infeasible, nothing_found), warnings, notes,
   improvement and error_rate_improvement: { estimate, low, high } (by what share it is lower than the baseline's, on held-out seeds), p,
   improvements: the same of further figures, by their columns (each interval stands alone, without a correction),
   changes: [{ scope, setting, baseline, value, share, text, native, along (if it sets further values) }] (times in seconds),
@@ -106,7 +106,8 @@ pub(crate) struct Arguments {
     #[arg(long, hide_short_help = true, value_name = "NAME")]
     algorithm: Option<String>,
     /// Sets its population or an operator, as a campaign's [search] does: population=24, selection=rank,
-    /// crossover=blend, mutation=gaussian, crossover_rate=0.9 or mutation_rate=0.1.
+    /// crossover=blend, mutation=gaussian, crossover_rate=0.9 or mutation_rate=0.1. as_published=true
+    /// runs the algorithm without any addition of HMS.
     #[arg(long, hide_short_help = true, value_name = "KEY=VALUE")]
     search: Vec<String>,
     /// With the folder of a finished search in place of SCENARIO: confirms this point of its

@@ -88,6 +88,7 @@ impl From<TableError> for Failure {
             TableError::Unknown { .. }
             | TableError::Unfinished { .. }
             | TableError::NotInRun { .. }
+            | TableError::NoEffects { .. }
             | TableError::NotInSearch { .. } => Failure::Invalid(error.to_string()),
         }
     }

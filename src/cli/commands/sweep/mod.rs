@@ -38,7 +38,8 @@ Exit codes: 0 all runs finished, 5 some are missing (--limit, --minutes), 100 so
 --json prints one object:
   campaign, out, runs, measured, failed, missing, results_hash (null while runs are missing), wall_seconds,
   ranking (configurations, best first), invalid (why points of a sample are left out),
-  importance (of a sample): { objective: [{ setting, first_order, total: { estimate, low, high }, direction }] },
+  importance (of a sample): { objective: [{ setting, first_order, total: { estimate, low, high }, direction (null for texts) }] },
+  missing_points (of a sample): { objective: valid points without a value },
   failures: [{ run, configuration, replicate, seed, seed_text, reason }],
   configurations: [{ index, scenario, case, settings, measured, failed, missing, baseline, objectives: { name:
     { unit, count, mean, low, high, difference, difference_low, difference_high } } }]

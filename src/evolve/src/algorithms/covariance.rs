@@ -30,6 +30,8 @@ pub enum Restarts {
     Growing,
     /// Large and small populations in turn, of equal total cost.
     Alternating,
+    /// It does not.
+    Never,
 }
 
 /// CMA-ES with restarts.
@@ -50,6 +52,8 @@ pub struct CovarianceAdaptation<S> {
     generation: u64,
     schedule: Schedule,
     start: Option<Vec<f64>>,
+    #[serde(default)]
+    restarts_done: u64,
 }
 
 /// What restarts are decided by.
@@ -322,6 +326,7 @@ impl<S: Reals> CovarianceAdaptation<S> {
             generation: 0,
             schedule,
             start: None,
+            restarts_done: 0,
             space,
         }
     }
@@ -338,6 +343,25 @@ impl<S: Reals> CovarianceAdaptation<S> {
         self.cloud.sigma = sigma;
         self.cloud.sigma_start = sigma;
         self
+    }
+
+    /// The same search, whose first cloud has so many points in a generation (λ).
+    ///
+    /// # Panics
+    /// With fewer than 2.
+    pub fn with_population(mut self, brood: usize) -> Self {
+        assert!(brood >= 2, "a cloud needs a better and a worse point");
+        self.schedule.default_brood = brood;
+        self.schedule.large_brood = brood;
+        self.archive = Archive::new(brood, 1);
+        self.grow(brood);
+        self.cloud = Cloud::new(self.cloud.mean.clone(), self.cloud.sigma, brood);
+        self
+    }
+
+    /// How often it has started again by itself.
+    pub fn restarts(&self) -> u64 {
+        self.restarts_done
     }
 
     /// The middle of the present cloud: less noisy than its best point.
@@ -391,6 +415,7 @@ impl<S: Reals> CovarianceAdaptation<S> {
     fn start_again(&mut self) {
         let schedule = &mut self.schedule;
         let (brood, sigma) = match self.restarts {
+            Restarts::Never => return,
             Restarts::Alternating if schedule.spent_small < schedule.spent_large => {
                 schedule.small = true;
                 let (u, v) = (self.rng.uniform(), self.rng.uniform());
@@ -413,6 +438,7 @@ impl<S: Reals> CovarianceAdaptation<S> {
         };
         self.grow(brood);
         self.cloud = Cloud::new(mean, sigma, brood);
+        self.restarts_done += 1;
     }
 
     fn grow(&mut self, brood: usize) {

@@ -20,7 +20,7 @@ use crate::operators::constraint::{Constraints, Handling};
 use crate::operators::selection::{Living, Selection};
 use crate::operators::{Applied, Variation};
 use crate::random::Rng;
-use crate::scores::{Measured, Scores};
+use crate::scores::{Dominance, Measured, Scores, constrained_dominance};
 use crate::survival::{Cohort, Kept, Survival};
 
 /// Numbers of an evolution.
@@ -241,7 +241,16 @@ impl<S: Space, V: Variation<S>, L: Selection, R: Survival> Evolution<S, V, L, R>
         kept.rows.iter().for_each(|&row| lives[row as usize] = true);
         if !self.founding {
             for (row, &lives) in lives.iter().enumerate().skip(self.living) {
-                self.variation.learn(self.applied[row], lives);
+                let beats = |parent: &usize| {
+                    let [child, parent] = [row, *parent].map(|row| self.scores.measured(row));
+                    constrained_dominance(child, parent) == Dominance::First
+                };
+                // Where all stay, a child succeeds if it beats most of the parents.
+                let has_succeeded = match self.survival.keeps_any_child() {
+                    true => 2 * (0..self.living).filter(beats).count() > self.living,
+                    false => lives,
+                };
+                self.variation.learn(self.applied[row], has_succeeded);
             }
         }
         // Individuals that stay move into the places of those that leave.
@@ -333,9 +342,7 @@ impl<S: Space, V: Variation<S>, L: Selection, R: Survival> Algorithm for Evoluti
     fn welcome(&mut self, genome: &S::Genome, measured: Measured<'_>, name: Option<u64>) {
         let worse = |a: usize, b: usize| if self.fitness[b] >= self.fitness[a] { b } else { a };
         let Some(worst) = (0..self.living).reduce(worse) else { return };
-        if crate::scores::constrained_dominance(self.scores.measured(worst), measured)
-            == crate::scores::Dominance::First
-        {
+        if constrained_dominance(self.scores.measured(worst), measured) == Dominance::First {
             return;
         }
         self.genomes[worst].clone_from(genome);

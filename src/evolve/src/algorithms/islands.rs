@@ -249,10 +249,12 @@ where
         self.islands.iter_mut().for_each(|island| island.welcome(genome, measured, name));
     }
 
+    /// Each island gets starts of its own.
     fn restart(&mut self, starts: &[A::Genome]) {
         self.tickets.clear();
         self.archive.clear();
-        self.islands.iter_mut().for_each(|island| island.restart(starts));
+        let mut parts = starts.chunks(starts.len().div_ceil(self.islands.len()).max(1));
+        self.islands.iter_mut().for_each(|island| island.restart(parts.next().unwrap_or_default()));
         // Generations count on; the next migration is a full interval away.
         self.migrations = self.generation() / self.migration.interval.max(1);
     }

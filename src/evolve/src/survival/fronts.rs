@@ -21,6 +21,15 @@ pub struct HypervolumeFronts {
     thinning: Thinning,
     #[serde(skip)]
     crowding: Crowding,
+    #[serde(default)]
+    only_crowding: bool,
+}
+
+impl HypervolumeFronts {
+    /// The rule of the paper: crowding distances thin the last front, also with two objectives.
+    pub fn by_crowding_distance() -> Self {
+        HypervolumeFronts { only_crowding: true, ..Self::default() }
+    }
 }
 
 impl Survival for HypervolumeFronts {
@@ -37,7 +46,7 @@ impl Survival for HypervolumeFronts {
             let feasible = scores.violation(rows[0] as usize) <= level;
             if rows.len() <= room {
                 kept.rows.extend_from_slice(rows);
-            } else if feasible && scores.width() == 2 {
+            } else if feasible && scores.width() == 2 && !self.only_crowding {
                 self.thinning.thin(scores, rows, room, &mut kept.rows);
             } else if feasible {
                 self.crowding.keep_widest(scores, rows, room, &mut kept.rows);

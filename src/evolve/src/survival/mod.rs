@@ -51,6 +51,11 @@ pub struct Kept {
 pub trait Survival {
     /// Names exactly `cohort.keep` different rows. `kept` is empty at the call.
     fn survive(&mut self, cohort: Cohort<'_>, rng: &mut Rng, kept: &mut Kept);
+
+    /// Whether children stay however poor they are, so that staying says nothing of their operator.
+    fn keeps_any_child(&self) -> bool {
+        false
+    }
 }
 
 #[cfg(test)]

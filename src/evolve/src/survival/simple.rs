@@ -58,6 +58,10 @@ pub struct Generational {
 }
 
 impl Survival for Generational {
+    fn keeps_any_child(&self) -> bool {
+        true
+    }
+
     fn survive(&mut self, cohort: Cohort<'_>, _rng: &mut Rng, kept: &mut Kept) {
         let Cohort { scores, parents, keep, level } = cohort;
         let children = scores.len() - parents;

@@ -1,5 +1,6 @@
 //! Files that users write: reads them, says what kind of file each is, and what is wrong with it.
 
+mod scenario;
 mod stack;
 
 use std::io;
@@ -14,6 +15,7 @@ use crate::files::FileError;
 use crate::parameters::parameters;
 use crate::text_files::read_text;
 
+pub use scenario::ScenarioSource;
 pub use stack::{
     StackSource, built_in_stacks, check_overrides, parse_stack, read_stack, read_stack_text,
     set_from, stack_text_at,

@@ -189,7 +189,7 @@ pub fn set_from(folder: &Path, mut overrides: Vec<(String, String)>) -> Vec<(Str
     overrides
 }
 
-fn is_path(name: &str) -> bool {
+pub(super) fn is_path(name: &str) -> bool {
     name.contains(is_separator)
         || name.ends_with(SCRIPT_ENDING)
         || Path::new(name).extension().is_some_and(|ending| ending == "toml")

@@ -236,7 +236,7 @@ pub fn export_changes(
             Err(error) => return Err(Error::Verdict(error.to_string())),
         }
     };
-    if verdict.finding == Finding::Worse {
+    if matches!(verdict.finding, Finding::Worse | Finding::Infeasible) {
         return Err(Error::Worse {
             headlines: [verdict.headlines, verdict.warnings].concat(),
             omitted,

@@ -78,8 +78,17 @@ pub fn to_json(campaign: &Campaign, overview: &Overview, wall: Duration) -> Valu
         "failures": failures,
         "invalid": campaign.invalid,
         "importance": importance(campaign, overview),
+        "missing_points": missing_points(campaign, overview),
         "configurations": configurations,
     })
+}
+
+/// For each objective of a sampled sweep, the valid points that have no value of it.
+fn missing_points(campaign: &Campaign, overview: &Overview) -> Option<Map<String, Value>> {
+    let design = campaign.design()?;
+    let of_figure =
+        |name: &String| (name.clone(), json!(design.missing(|at| overview.summary.mean(at, name))));
+    Some(campaign.objectives.iter().map(|figure| of_figure(&figure.name)).collect())
 }
 
 /// For each objective of a sampled sweep, its settings with their effects.

@@ -101,6 +101,8 @@ pub(super) fn draw(chart: &Chart, theme: &Theme, height: Option<f64>) -> Canvas 
         }
     }
 
+    // The top left and bottom right corners of the remarks so far.
+    let mut taken: Vec<[Point; 2]> = Vec::new();
     for ([x, y], remark) in chart.remarks.iter().filter(|(at, _)| is_shown(&at)) {
         let (x, y) = panel.point(*x, *y);
         let (aside, align, room) = if x > (left + right) / 2.0 {
@@ -108,8 +110,21 @@ pub(super) fn draw(chart: &Chart, theme: &Theme, height: Option<f64>) -> Canvas 
         } else {
             (12.0, Align::Left, right - x)
         };
-        for (row, line) in theme.small().wrap(remark, room - 12.0).iter().rev().enumerate() {
-            let y = y - 16.0 - row as f64 * line_height(theme);
+        let lines = theme.small().wrap(remark, room - 12.0);
+        let width = lines.iter().map(|line| theme.small().width(line)).fold(0.0, f64::max);
+        let from = if aside < 0.0 { x + aside - width } else { x + aside };
+        let height = lines.len() as f64 * line_height(theme);
+
+        // A remark that would cover another goes below it, since curves fall from the top.
+        let mut base = y - 16.0;
+        while let Some([_, end]) = taken.iter().find(|[start, end]| {
+            from < end.0 && start.0 < from + width && base - height < end.1 && start.1 < base
+        }) {
+            base = end.1 + height + 1.0;
+        }
+        taken.push([(from, base - height), (from + width, base)]);
+        for (row, line) in lines.iter().rev().enumerate() {
+            let y = base - row as f64 * line_height(theme);
             canvas.text((x + aside, y), line, theme.small().align(align));
         }
     }

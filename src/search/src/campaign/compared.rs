@@ -103,6 +103,7 @@ impl SearchCampaign {
         seed: u64,
     ) -> Result<SearchCampaign, CampaignError> {
         let mut file = without_method(&self.text);
+        search.retain(|key, _| key != "window" || method.has_window());
         search.extend(method.keys());
         file.extend(search.remove_entry("islands"));
         file.insert("search".to_owned(), search.into());
@@ -142,6 +143,11 @@ impl Reader<'_> {
             };
             let variant = variant.beside(&common);
             let mut problems = wrong_with(&variant, &variants);
+            if variant.as_published.unwrap_or(false) != search.as_published {
+                let cause = "all methods of a comparison run as published, or none does";
+                problems
+                    .push(Problem::new("as_published", cause).help("state it in [search] only"));
+            }
             match variant.applied_to(settings) {
                 Ok(applied) => {
                     let two_generations = Settings { generations: 2, trials: None, ..applied };
@@ -168,7 +174,7 @@ impl Reader<'_> {
             Problem::new(key, format!("none of the `algorithms` uses this `{key}`"))
                 .help("remove it, or state it in a variant")
         });
-        self.report_in("search", self.span_of_search(), idle.collect());
+        self.report_in("search", self.spans_in("search"), idle.collect());
 
         for (cause, fix) in obstacles(file, variants.len(), trials, least) {
             self.report(entries.span(), Problem::new("search.algorithms", cause).help(fix));

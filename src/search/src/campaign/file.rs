@@ -26,7 +26,7 @@ pub(crate) struct File {
     /// The purpose of the search, in a sentence or two.
     #[serde(default)]
     pub(crate) description: String,
-    /// Paths of the scenarios, relative to this file. A configuration has to be good on all of
+    /// Paths of the scenarios, relative to this file, or built-in names. A configuration has to be good on all of
     /// them.
     #[schemars(with = "Vec<String>")]
     pub(crate) scenarios: Spanned<Vec<Spanned<String>>>,
@@ -62,7 +62,8 @@ pub(crate) struct File {
     #[schemars(with = "Option<f64>")]
     pub(crate) reach: Option<Spanned<f64>>,
     /// Ranges of single genes: `"health.timeout" = { low = "200ms", high = "2s" }`, or
-    /// `"retry.kind" = { of = ["a", "b"] }`.
+    /// `"retry.kind" = { of = ["a", "b"] }`. `scale = "log"` or `"linear"` says how a number's values
+    /// are spread.
     #[serde(default)]
     #[schemars(with = "BTreeMap<String, serde_json::Value>")]
     pub(crate) ranges: BTreeMap<Spanned<String>, Spanned<toml::Value>>,
@@ -157,6 +158,10 @@ pub(crate) struct Search {
     /// if the file states `trials`.
     #[schemars(with = "Option<u32>", range(min = 2, max = 100))]
     pub(crate) repetitions: Option<Spanned<u32>>,
+    /// Runs the algorithm as its paper has it: from random founders, with every candidate on
+    /// `seeds.first` seeds, and without race, adaptive rates, restarts, presets, prices, built-in
+    /// limits or gate. Numbers get 1,000 steps, and `trials` is never exceeded.
+    pub(crate) as_published: bool,
     /// New candidates of a generation. An algorithm for vectors also keeps so many.
     #[schemars(range(min = 4, max = 10_000))]
     pub(crate) population: u32,
@@ -190,9 +195,13 @@ pub(crate) struct Search {
     /// in its unit, on all search seeds.
     pub(crate) target: Option<f64>,
     /// How many candidates a genetic algorithm other than `guided` proposes before it learns their
-    /// results. Results depend on it, and not on the number of threads.
+    /// results; `generational` and `crowding` have none. Results depend on it, and not on the number
+    /// of threads.
     #[schemars(range(min = 1, max = 4_096))]
     pub(crate) window: u32,
+    /// The reference point of `hypervolume`: a value of each objective, in its unit. By default, twice
+    /// the baseline's losses.
+    pub(crate) reference_point: Option<Vec<f64>>,
 }
 
 impl Default for Search {
@@ -201,6 +210,7 @@ impl Default for Search {
             algorithm: AlgorithmName::Default,
             algorithms: None,
             repetitions: None,
+            as_published: false,
             population: 40,
             selection: None,
             crossover: None,
@@ -212,6 +222,7 @@ impl Default for Search {
             patience: None,
             target: None,
             window: 8,
+            reference_point: None,
         }
     }
 }
@@ -232,6 +243,7 @@ impl File {
         Variant {
             name: None,
             algorithm: Some(search.algorithm),
+            as_published: search.as_published.then_some(true),
             population: Some(search.population),
             selection: search.selection,
             crossover: search.crossover,
@@ -375,7 +387,8 @@ pub(crate) struct Seeds {
     #[schemars(range(min = 2, max = 10_000))]
     pub(crate) most: u32,
     /// When a candidate is stopped early. `halving` (the default): unless it is among the best few
-    /// after `first` seeds, and again after two more. `test`: when it is significantly worse than
+    /// after `first` seeds, and again after two more; with several objectives and an algorithm for
+    /// vectors, if another dominates it after `first` seeds. `test`: when it is significantly worse than
     /// the leader. `none`: never, as with an objective on a tail.
     #[schemars(with = "Option<RaceName>")]
     pub(crate) race: Option<Spanned<RaceName>>,
@@ -420,7 +433,8 @@ pub(crate) struct Islands {
     /// Which population sends migrants to which.
     #[serde(default)]
     pub(crate) topology: TopologyName,
-    /// Batches of offspring (a fifth of a population each) between two migrations.
+    /// Batches of offspring (a fifth of a population each) between two migrations; generations with
+    /// `as_published`.
     #[serde(default = "five")]
     #[schemars(range(min = 1, max = 10_000))]
     pub(crate) every: u32,

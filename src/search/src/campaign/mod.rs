@@ -26,7 +26,7 @@ use file::File;
 pub use file::{reference, schema};
 pub(crate) use frozen::Frozen;
 use hms_inputs::effects::no_effect;
-use hms_inputs::input_files::{InputError, StackSource, read};
+use hms_inputs::input_files::{InputError, ScenarioSource, StackSource, read};
 use hms_inputs::parameters::with_values;
 use hms_inputs::{Inputs, OF_STACK, Paths};
 use hms_machine::Seed;
@@ -87,6 +87,8 @@ pub struct SearchCampaign {
     pub presets: Vec<Preset>,
     /// Settings of the search.
     pub settings: Settings,
+    /// The reference point of the hypervolume as losses, if it states one.
+    pub(crate) reference_point: Option<Vec<f64>>,
     /// The algorithms that it compares, in place of one search.
     pub compared: Option<compared::Compared>,
     /// Parameters that the campaign asks for and that are not genes, since nothing gives them an
@@ -140,6 +142,7 @@ fn resolve(
     let compared = reader.compared(&file, &settings);
     let combination = reader.combination(&file);
     let reach = reader.reach(&file);
+    let reference_point = reader.reference_point(&file, &goals);
     if file.scenarios.get_ref().is_empty() {
         let problem = Problem::new("scenarios", "no scenario is named")
             .help("name one or more files, relative to this one");
@@ -157,7 +160,7 @@ fn resolve(
         return Err(wrong(vec![problem.located(&text, Some(path.span()))]).into());
     }
     let Named { base, scenarios, phases, presets } =
-        frozen.map_or_else(|| read_named(&file, path, base, baseline.as_ref()), Ok)?;
+        frozen.map_or_else(|| read_named(&file, (path, &text), base, baseline.as_ref()), Ok)?;
     let all = scenarios.iter().chain(phases.iter().flat_map(|phase| &phase.scenarios));
     let has = |test: fn(&Scenario) -> bool| all.clone().any(|named| test(named.inputs.scenario()));
     for (name, binds) in [
@@ -192,6 +195,7 @@ fn resolve(
         names: &names,
         genes: &genes,
         reach,
+        is_fine: settings.as_published,
         ranges: &ranges,
         presets: &presets,
         allows_duplicates: unconstrained.iter().any(|name| name == DUPLICATES),
@@ -225,6 +229,7 @@ fn resolve(
         goals,
         presets,
         settings: Settings { target, ..settings },
+        reference_point,
         compared,
         left_out,
         space,
@@ -244,18 +249,18 @@ struct Named {
 
 fn read_named(
     file: &File,
-    path: &Path,
+    (path, text): (&Path, &str),
     base: Configuration,
     baseline: Option<&StackFiles>,
 ) -> Result<Named, CampaignError> {
     let folder = path.parent().unwrap_or(Path::new(""));
     let mut phases = Vec::new();
     for phase in &file.phase {
-        let scenarios = load_scenarios(file, &phase.set, folder)?;
+        let scenarios = load_scenarios(file, &phase.set, (path, text))?;
         phases
             .push(CampaignPhase { generation: u64::from(*phase.generation.get_ref()), scenarios });
     }
-    let scenarios = load_scenarios(file, &BTreeMap::new(), folder)?;
+    let scenarios = load_scenarios(file, &BTreeMap::new(), (path, text))?;
     let presets = presets_of(file, folder, path)?;
     let all = scenarios.iter().chain(phases.iter().flat_map(|phase| &phase.scenarios));
     for scenario in all {
@@ -347,7 +352,9 @@ impl SearchCampaign {
         hasher.update(settings.as_bytes());
         let values =
             Vec::from_iter(self.space.genes.iter().map(|gene| (gene.name(), &gene.values)));
-        hasher.update(format!("{values:?} {:?}", self.unconstrained).as_bytes());
+        hasher.update(
+            format!("{values:?} {:?} {:?}", self.unconstrained, self.reference_point).as_bytes(),
+        );
         let run_id = |scenario: &NamedScenario| {
             scenario
                 .inputs
@@ -373,16 +380,18 @@ impl SearchCampaign {
 fn load_scenarios(
     file: &File,
     phase: &BTreeMap<Spanned<String>, Spanned<toml::Value>>,
-    folder: &Path,
+    (campaign, text): (&Path, &str),
 ) -> Result<Vec<NamedScenario>, CampaignError> {
     let set: BTreeMap<&String, &Spanned<toml::Value>> =
         file.set.iter().chain(phase).map(|(path, value)| (path.get_ref(), value)).collect();
     let overrides: Vec<(String, String)> =
         set.into_iter().map(|(path, value)| (path.clone(), value.get_ref().to_string())).collect();
     let load = |name: &Spanned<String>| {
-        let path = folder.join(name.get_ref());
-        let inputs = Inputs::load(
-            &Paths { scenario: &path, stack: None, overrides: &overrides },
+        let source = ScenarioSource::named_in(campaign, text, name.get_ref())?;
+        let path = &source.argument;
+        let inputs = Inputs::load_from(
+            &source,
+            &Paths { scenario: path, stack: None, overrides: &overrides },
             Seed(0),
             Detail::Changes,
         )?;

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use super::file::AlgorithmName;
+use super::variant::{AS_PUBLISHED, OPERATOR_KEYS};
 
 /// The algorithms that have the same operators.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -113,6 +114,21 @@ impl AlgorithmName {
             MoeaD | StrategyPlus | StrategyComma | Shade | Cma | Coordinates | Portfolio
             | Random | Latin | Sobol => Family::Other,
         }
+    }
+
+    /// Whether a paper describes it.
+    pub(crate) fn is_published(self, has_islands: bool) -> bool {
+        self.family(has_islands) != Family::Guided && self != AlgorithmName::Portfolio
+    }
+
+    /// Those of the [`OPERATOR_KEYS`] that it has.
+    pub(super) fn keys(self, has_islands: bool) -> Vec<&'static str> {
+        let has = |key: &&str| match *key {
+            "population" => true,
+            AS_PUBLISHED => self.is_published(has_islands),
+            key => self.takes(key, has_islands),
+        };
+        OPERATOR_KEYS.into_iter().filter(has).collect()
     }
 
     /// Whether it takes a key of [`Operators`].

@@ -12,12 +12,13 @@ use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
 use hms_scenario::{Problem, parse_time};
 use hms_stack::overrides::SCENARIO_SETTINGS;
-use hms_stack::{Configuration, Tunable, Value};
+use hms_stack::{Configuration, Scale, Tunable, Value};
 use toml::de::DeTable;
 
 use super::file::{Combine, File, RaceName};
 use super::{Settings, StoppingRule};
 use crate::genes::Range;
+use crate::goals::Goals;
 use crate::goals::combination::Combination;
 
 /// Components and parameters that are searched only if a campaign names them: in most scenarios
@@ -259,15 +260,18 @@ impl Reader<'_> {
                 Problem::new("search.algorithm", reason).help(format!("{help}, or use `nsga2`"));
             self.report(file.objectives.span(), problem);
         }
-        if seeds.most < seeds.first {
+        if seeds.most < seeds.first && !search.as_published {
             let message =
                 format!("seeds.most ({}) is below seeds.first ({})", seeds.most, seeds.first);
             self.report(0..0, Problem::new("seeds.most", message).help("raise seeds.most"));
         }
+        self.idle_keys(file);
         let stopping_rule = self.stopping_rule(file);
+        let most = if search.as_published { seeds.first } else { seeds.most };
         let settings = Settings {
             operators: Default::default(),
             algorithm: search.algorithm,
+            as_published: search.as_published,
             population: search.population as usize,
             generations: u64::from(search.generations),
             trials: search.trials,
@@ -276,7 +280,7 @@ impl Reader<'_> {
             window: search.window as usize,
             islands: None,
             master_seed: Seed(seeds.root),
-            seeds: (u64::from(seeds.first), u64::from(seeds.most)),
+            seeds: (u64::from(seeds.first), u64::from(most)),
             stopping_rule,
             validation: u64::from(seeds.validation),
             held_out: u64::from(seeds.held_out),
@@ -287,16 +291,50 @@ impl Reader<'_> {
             return settings;
         }
         file.method().applied_to(&settings).unwrap_or_else(|problems| {
-            self.report_in("search", self.span_of_search(), problems);
+            self.report_in("search", self.spans_in("search"), problems);
             settings
         })
     }
 
-    /// Where `[search]` has each of its keys.
-    pub(super) fn span_of_search(&self) -> impl Fn(&str) -> Bytes<usize> + use<> {
+    /// Refuses the keys that would not change the search.
+    fn idle_keys(&mut self, file: &File) {
+        let search = &file.search;
+        let has_no_window =
+            search.as_published || (search.algorithms.is_none() && !file.method().has_window());
+        let same_seeds = "as published, every candidate runs `first` seeds";
+        for (table, key, is_idle, cause) in [
+            ("search", "window", has_no_window, "this algorithm waits for all results"),
+            ("seeds", "most", search.as_published, same_seeds),
+            ("seeds", "race", search.as_published, same_seeds),
+            ("seeds", "error", search.as_published, same_seeds),
+        ] {
+            let at = self.spans_in(table)(key);
+            if is_idle && !at.is_empty() {
+                let message = format!("`{key}` has no effect: {cause}");
+                self.report(at, Problem::new(format!("{table}.{key}"), message).help("remove it"));
+            }
+        }
+    }
+
+    /// The reference point of the hypervolume, as losses.
+    pub(super) fn reference_point(&mut self, file: &File, goals: &Goals) -> Option<Vec<f64>> {
+        let point = file.search.reference_point.as_ref()?;
+        let count = file.objectives.get_ref().len();
+        if point.len() != count || !point.iter().all(|value| value.is_finite()) {
+            let problem =
+                Problem::new("search.reference_point", "this is no point of the objectives")
+                    .expected(format!("a finite number for each objective, {count} in all"));
+            self.report(self.spans_in("search")("reference_point"), problem);
+        }
+        // `shown` is its own inverse.
+        Some(goals.targets.iter().zip(point).map(|(target, value)| target.shown(*value)).collect())
+    }
+
+    /// Where a table has each of its keys.
+    pub(super) fn spans_in(&self, table: &str) -> impl Fn(&str) -> Bytes<usize> + use<> {
         let root = DeTable::parse(self.text).expect("the shape has been checked").into_inner();
-        let search = root.get("search").and_then(|search| search.get_ref().as_table());
-        let spans = search
+        let keys = root.get(table).and_then(|keys| keys.get_ref().as_table());
+        let spans = keys
             .into_iter()
             .flatten()
             .map(|(key, value)| (key.get_ref().to_string(), value.span()));
@@ -339,7 +377,7 @@ fn range(tunable: &Tunable, value: &toml::Value) -> Result<Range, (String, Strin
         });
         return match names {
             Some(Some(choices)) if !choices.is_empty() => {
-                Ok(Range { name, numbers: None, choices: Some(choices) })
+                Ok(Range { name, numbers: None, choices: Some(choices), scale: None })
             }
             Some(_) | None => Err((format!("`{value}` is not a range of `{name}`"), expected)),
         };
@@ -364,7 +402,8 @@ fn range(tunable: &Tunable, value: &toml::Value) -> Result<Range, (String, Strin
         };
         if tunable.admits(found) { Ok(number(found).unwrap_or(0.0)) } else { Err(refuse()) }
     };
-    if let Some(other) = table.keys().find(|key| !["low", "high"].contains(&key.as_str())) {
+    if let Some(other) = table.keys().find(|key| !["low", "high", "scale"].contains(&key.as_str()))
+    {
         return Err((format!("a range has no `{other}`"), expected));
     }
     let low = end("low", tunable.low)?;
@@ -372,7 +411,19 @@ fn range(tunable: &Tunable, value: &toml::Value) -> Result<Range, (String, Strin
     if low > high {
         return Err((format!("the range of `{name}` is empty: {low} is above {high}"), expected));
     }
-    Ok(Range { name, numbers: Some((low, high)), choices: None })
+    let scale = match table.get("scale").map(toml::Value::as_str) {
+        None => None,
+        Some(Some("linear")) => Some(Scale::Linear),
+        Some(Some("log")) if low > 0.0 => Some(Scale::Logarithmic),
+        Some(Some("log")) => {
+            let cause = format!("the logarithmic range of `{name}` begins at {low}");
+            return Err((cause, "a `low` above 0".to_owned()));
+        }
+        Some(_) => {
+            return Err((format!("`{name}` has no such `scale`"), "`linear` or `log`".to_owned()));
+        }
+    };
+    Ok(Range { name, numbers: Some((low, high)), choices: None, scale })
 }
 
 /// The parameters of the stack, and the settings that only calls and services have.

@@ -30,6 +30,8 @@ pub(crate) const VALIDATION_SEEDS: usize = 12;
 pub struct Settings {
     pub(crate) algorithm: AlgorithmName,
     pub(crate) operators: Operators,
+    /// Whether the search has none of HMS's additions.
+    pub(crate) as_published: bool,
     /// New candidates of a generation.
     pub population: usize,
     /// Generations after which it ends.
@@ -80,6 +82,7 @@ impl Settings {
         Settings {
             algorithm,
             operators: Operators::default(),
+            as_published: false,
             population: OFFSPRING,
             generations: u64::MAX,
             trials: Some(trials),
@@ -117,6 +120,9 @@ impl Settings {
 
     /// The seeds that a candidate must run to join the population.
     pub(crate) fn member_seeds(&self) -> usize {
+        if self.as_published {
+            return self.first_seeds() as usize;
+        }
         SEARCH_SEEDS.clamp(self.first_seeds() as usize, self.most_seeds() as usize)
     }
 

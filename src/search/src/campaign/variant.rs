@@ -7,11 +7,22 @@ use serde::{Deserialize, Serialize};
 
 use super::file::{AlgorithmName, Islands, TopologyName};
 use super::operators::{Crossover, Family, Kind, Mutation, Operators};
-use super::settings::Settings;
+use super::settings::{Settings, StoppingRule};
 
 /// The keys that set the population and the operators.
-pub(crate) const OPERATOR_KEYS: [&str; 6] =
-    ["population", "selection", "crossover", "crossover_rate", "mutation", "mutation_rate"];
+pub(crate) const OPERATOR_KEYS: [&str; 7] = [
+    "population",
+    "selection",
+    "crossover",
+    "crossover_rate",
+    "mutation",
+    "mutation_rate",
+    AS_PUBLISHED,
+];
+/// The key that turns HMS's additions off.
+pub(super) const AS_PUBLISHED: &str = "as_published";
+/// The fewest members of an island.
+pub(crate) const ISLAND_MIN: usize = 4;
 
 /// A method among `algorithms`. What it does not state comes from `[search]` and `[islands]`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -24,6 +35,9 @@ pub struct Variant {
     /// As in `[search]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) algorithm: Option<AlgorithmName>,
+    /// As in `[search]`, which has to agree: methods that are compared get the same genes and limits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) as_published: Option<bool>,
     /// As in `[search]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 4, max = 10_000))]
@@ -62,6 +76,7 @@ impl Variant {
     pub fn label(&self) -> String {
         let words = [
             self.algorithm.map(AlgorithmName::key),
+            self.as_published.filter(|is_on| *is_on).map(|_| "as published".to_owned()),
             self.population.map(|size| format!("population {size}")),
             self.selection.as_ref().map(|name| format!("selection {name}")),
             self.crossover.as_ref().map(|name| format!("crossover {name}")),
@@ -104,7 +119,10 @@ impl Variant {
         let bare = Variant { algorithm: AlgorithmName::named(name), ..Variant::default() };
         let islands =
             self.islands.clone().filter(|_| bare.algorithm != Some(AlgorithmName::Guided));
-        Variant { name: None, ..bare.beside(&Variant { islands, ..self.clone() }) }
+        let as_published = self
+            .as_published
+            .filter(|_| bare.algorithm.is_some_and(|named| named.is_published(true)));
+        Variant { name: None, ..bare.beside(&Variant { islands, as_published, ..self.clone() }) }
     }
 
     /// The operators that its algorithm has under a key, each with what it is; `None` if it does not
@@ -114,6 +132,16 @@ impl Variant {
         let family = algorithm.family(self.islands.is_some());
         let choices = if key.ends_with("_rate") { Vec::new() } else { operators_of(key, family) };
         algorithm.takes(key, self.islands.is_some()).then_some(choices)
+    }
+
+    /// Whether it proposes candidates before it knows the results of earlier ones.
+    pub(super) fn has_window(&self) -> bool {
+        use AlgorithmName::{Crowding, Generational, Portfolio};
+        let algorithm = self.algorithm.unwrap_or(AlgorithmName::Default);
+        let is_genetic = algorithm.family(self.islands.is_some()) == Family::Genetic;
+        (is_genetic || algorithm == Portfolio)
+            && !matches!(algorithm, Generational | Crowding)
+            && self.as_published != Some(true)
     }
 
     /// All that it states but its name, on one line of TOML.
@@ -134,7 +162,7 @@ impl Variant {
 
         let mut keys = common.keys();
         keys.retain(|key, value| match (key, value.as_str()) {
-            ("algorithm" | "population" | "islands", _) => true,
+            ("algorithm" | "population" | "islands" | AS_PUBLISHED, _) => true,
             _ if !algorithm.takes(key, has_islands) => false,
             ("crossover_rate", _) => operator(self.crossover.as_deref()) != Some(Crossover::None),
             ("mutation_rate", _) => {
@@ -154,6 +182,8 @@ impl Variant {
         let family = algorithm.family(has_islands);
         let named = if family == Family::Guided { "guided".to_owned() } else { algorithm.key() };
 
+        let as_published = self.as_published.unwrap_or(false);
+
         let mut problems = Vec::new();
         for (key, value) in &self.keys() {
             let names = names_of(key, family);
@@ -163,9 +193,14 @@ impl Variant {
                     let problem = Problem::new("algorithm", "`guided` has one population");
                     problems.push(problem.help("remove [islands], or use `nsga2`"));
                 }
-                ("algorithm" | "population" | "islands", _) => {}
+                (AS_PUBLISHED, _) if as_published && !algorithm.is_published(has_islands) => {
+                    let problem = Problem::new(key, format!("`{named}` is HMS's own algorithm"));
+                    problems.push(problem.help("remove it, or use an algorithm such as `nsga2`"));
+                }
+                ("algorithm" | "population" | "islands" | AS_PUBLISHED, _) => {}
                 _ if !algorithm.takes(key, has_islands) => problems.push(
                     lacks(format!("`{key}`"))
+                        .expected(format!("one of {}", algorithm.keys(has_islands).join(", ")))
                         .help("remove it, or use an algorithm such as `nsga2`"),
                 ),
                 (_, Some(name)) if !names.contains(&name) => {
@@ -212,7 +247,26 @@ impl Variant {
 
         let population = self.population.map_or(settings.population, |size| size as usize);
         let islands = self.islands.as_ref().map(Islands::migration);
-        let applied = Settings { algorithm, population, operators, islands, ..settings.clone() };
+        if let Some((count, _)) = islands.filter(|_| as_published)
+            && (population % count != 0 || population < ISLAND_MIN * count)
+        {
+            let size = count * population.div_ceil(count).max(ISLAND_MIN);
+            let cause = format!(
+                "{population} members make no {count} equal islands of {ISLAND_MIN} or more"
+            );
+            problems
+                .push(Problem::new("population", cause).help(format!("write population = {size}")));
+        }
+        let stopping_rule = if as_published { StoppingRule::Never } else { settings.stopping_rule };
+        let applied = Settings {
+            algorithm,
+            as_published,
+            population,
+            operators,
+            islands,
+            stopping_rule,
+            ..settings.clone()
+        };
         if problems.is_empty() { Ok(applied) } else { Err(problems) }
     }
 
@@ -227,6 +281,7 @@ impl Variant {
         Variant {
             name: None,
             algorithm: Some(algorithm),
+            as_published: settings.as_published.then_some(true),
             population: Some(settings.population as u32),
             selection: selection.map(|found| found.name().to_owned()),
             crossover: crossover.map(|found| found.name().to_owned()),

@@ -72,8 +72,12 @@ pub struct Judgement {
     pub value: f64,
     /// The baseline's.
     pub baseline: f64,
-    /// Whether it keeps all limits, in every condition in which the search ranks candidates.
+    /// Whether it keeps the user's constraints, and all limits in every condition in which the search
+    /// ranks candidates.
     pub feasible: bool,
+    /// By how much it misses these together.
+    #[serde(skip)]
+    pub(crate) violation: f64,
     /// The number of its changes.
     pub changes: usize,
 }
@@ -138,12 +142,15 @@ impl<'a> Harness<'a> {
         let rated = rate(trials, &scoring, std::slice::from_ref(candidate), sample)?.remove(0);
 
         let figures = trials.mean(candidate, (Condition::Scenario, seeds));
+        let misses = |figures| scoring.criteria.misses(&scoring.unit, figures).iter().sum();
+        let violation = rated.violation + figures.as_ref().map_or(0.0, misses);
         let loss = 1.0 - rated.gain;
         let judgement = Judgement {
-            loss: if rated.is_feasible() { loss } else { loss.max(1.0) },
+            loss: if violation == 0.0 { loss } else { loss.max(1.0) },
             value: figures.map_or(f64::INFINITY, |figures| figures.loss(0)),
             baseline: scoring.unit.loss(0),
-            feasible: rated.is_feasible(),
+            feasible: violation == 0.0,
+            violation,
             changes: candidate.len(),
         };
         Ok((judgement, rated.gain))

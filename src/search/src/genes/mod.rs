@@ -37,6 +37,9 @@ pub(crate) const ZERO_BELOW: f64 = 1e-3;
 pub(crate) const REACH: f64 = 10.0;
 /// Equal steps through a range. Over two decades, each is a factor of about 1.5.
 const STEPS: u32 = 12;
+/// The same for an algorithm as published, which takes its numbers for continuous. Three digits
+/// allow no more.
+const FINE_STEPS: u32 = 1_000;
 
 /// A narrowed range of a parameter.
 #[derive(Clone, Debug, PartialEq)]
@@ -47,6 +50,8 @@ pub struct Range {
     pub numbers: Option<(f64, f64)>,
     /// The choices that are left.
     pub choices: Option<Vec<&'static str>>,
+    /// How its values are spread, if not as usual.
+    pub scale: Option<Scale>,
 }
 
 /// A parameter that is a gene.
@@ -302,6 +307,8 @@ fn domain(
         };
         (low, high)
     };
+    let stated = range.and_then(|range| range.scale);
+    let spread = scale(stated.unwrap_or(tunable.scale));
     let domain = match tunable.default {
         Value::Switch(_) => Domain::Switch,
         Value::Choice(_) => Domain::Choice(choices.into_iter().map(str::to_owned).collect()),
@@ -310,30 +317,27 @@ fn domain(
             let low = low.ceil() as i64;
             let high = high.floor() as i64;
             place.shift = if low < 1 { 1 - low } else { 0 };
-            Domain::Integer {
-                low: low + place.shift,
-                high: high + place.shift,
-                scale: scale(tunable.scale),
-            }
+            Domain::Integer { low: low + place.shift, high: high + place.shift, scale: spread }
         }
         Value::Real(_) => {
             let (low, high) = bounds();
-            Domain::Real {
-                low,
-                high,
-                scale: if low > 0.0 { scale(tunable.scale) } else { GeneScale::Linear },
-            }
+            Domain::Real { low, high, scale: if low > 0.0 { spread } else { GeneScale::Linear } }
         }
         Value::Duration(_) => {
             let (mut low, high) = bounds();
-            if low <= 0.0 && high > 0.0 {
+            let is_linear = stated == Some(Scale::Linear);
+            if low <= 0.0 && high > 0.0 && !is_linear {
                 place.zero_below = high * ZERO_BELOW;
                 low = 0.5 * place.zero_below;
             }
             Domain::Real {
                 low,
                 high,
-                scale: if low > 0.0 { GeneScale::Logarithmic } else { GeneScale::Linear },
+                scale: if low > 0.0 && !is_linear {
+                    GeneScale::Logarithmic
+                } else {
+                    GeneScale::Linear
+                },
             }
         }
     };
@@ -348,13 +352,14 @@ fn scale(scale: Scale) -> GeneScale {
 }
 
 /// The values that a search tries for a setting: the `usual` ones within `reach` of the baseline's
-/// or within `range`, and [`STEPS`] over all of that if the campaign states either.
+/// or within `range`, and [`STEPS`] over all of that if the campaign states either. `is_fine` always
+/// adds [`FINE_STEPS`].
 pub(crate) fn values_within(
     tunable: &Tunable,
     baseline: Option<Value>,
     mut usual: Vec<Value>,
-    reach: Option<f64>,
-    range: Option<&Range>,
+    (reach, range): (Option<f64>, Option<&Range>),
+    is_fine: bool,
 ) -> Vec<Value> {
     if baseline.is_none() && range.is_none() {
         return usual;
@@ -366,11 +371,12 @@ pub(crate) fn values_within(
         clamped(&domain, value.clone()) == Some(value)
     });
     let gene = Gene { name: tunable.name.to_owned(), unit: String::new(), domain, condition: None };
-    if (reach.is_some() || range.is_some() || usual.is_empty())
+    if (is_fine || reach.is_some() || range.is_some() || usual.is_empty())
         && let Ok(record) = Record::new(vec![gene])
     {
+        let count = if is_fine { FINE_STEPS } else { STEPS };
         let steps =
-            (0..=STEPS).flat_map(|step| record.decode(&[f64::from(step) / f64::from(STEPS)]));
+            (0..=count).flat_map(|step| record.decode(&[f64::from(step) / f64::from(count)]));
         usual.extend(steps.flatten().map(|value| place.value(&value)));
     }
     usual

@@ -28,6 +28,8 @@ pub(crate) struct Wanted<'a> {
     /// The parameters of the stack among them that can act.
     pub(crate) genes: &'a Genes,
     pub(crate) reach: Option<f64>,
+    /// Whether a number takes values all over its range, in place of a few round ones.
+    pub(crate) is_fine: bool,
     pub(crate) ranges: &'a [Range],
     pub(crate) presets: &'a [Preset],
     pub(crate) allows_duplicates: bool,
@@ -110,8 +112,9 @@ impl Wanted<'_> {
         let range = self.range(gene.setting.name);
         // A real system has only some of our choices, and its default is often far from a good value.
         if gene.scope.is_none() || range.is_some() {
+            let within = (self.reach, range);
             values =
-                values_within(&gene.setting.tunable(), gene.baseline, values, self.reach, range);
+                values_within(&gene.setting.tunable(), gene.baseline, values, within, self.is_fine);
         } else if let (Some(reach), Some(now)) =
             (self.reach, gene.baseline.and_then(number).filter(|now| *now > 0.0))
         {

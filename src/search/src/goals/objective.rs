@@ -104,6 +104,16 @@ impl Objective {
         self.0.definition().is_some_and(|one| one.observed() == Observable::TimeBetweenMistakes)
     }
 
+    /// Whether it is a share of the requests.
+    pub(crate) fn is_share(&self) -> bool {
+        use ObjectiveKind::{AsyncLoss, Availability, ClientLoss, Degraded, DuplicateWrites};
+        let is_of_requests = matches!(
+            self.kind(),
+            Some(ClientLoss | Availability | Degraded | AsyncLoss | DuplicateWrites)
+        );
+        is_of_requests && !self.0.relative
+    }
+
     /// The value that a pooled loss is reported as, and whether that is only a lower bound.
     pub(crate) fn reported(&self, loss: Option<Observation>) -> (f64, bool) {
         let Observation { value, weight, is_censored } = loss.unwrap_or(Observation::plain(0.0));

@@ -175,7 +175,13 @@ impl SearchPlan {
                 overruled.join(", ")
             )
         });
-        notes.into_iter().map(str::to_owned).chain(overruled).chain(lacking).collect()
+        notes
+            .into_iter()
+            .map(str::to_owned)
+            .chain(overruled)
+            .chain(lacking)
+            .chain(self.note_on_additions())
+            .collect()
     }
 
     /// The writes of users that nginx takes for reads, since it goes by the method.

@@ -203,6 +203,9 @@ impl SearchPlan {
     /// The trials that one candidate takes at the gate: those that screen faults, and those that
     /// test them.
     fn gate_by_size(&self) -> BySize {
+        if self.settings.as_published {
+            return [0; 3];
+        }
         let services = self.inputs().scenario().services.len().min(SERVICES_SAMPLED);
         let of_check = |check: &Check| match check {
             Check::SingleCases => [0, 0],

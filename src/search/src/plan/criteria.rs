@@ -1,21 +1,26 @@
 //! The criteria by which candidates are judged: the objectives, and the constraints that every
 //! search has.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
+use hms_evolve::proof::{CONFIDENCE, errors};
 use hms_inputs::Inputs;
+use hms_machine::statistics::average;
 use hms_scenario::model::Scenario;
+use hms_study::outcomes::difference::Question;
 use hms_study::outcomes::{Figure, Reading};
 use hms_study::pooling::Observation;
 use hms_trial::ObjectiveKind;
 
 use super::conditions::Condition;
 use crate::campaign::SearchCampaign;
-use crate::goals::Goals;
+use crate::campaign::settings::PAIRS_MIN;
 use crate::goals::combination::{Combination, combine};
-use crate::goals::figures::Figures;
+use crate::goals::figures::{Figures, standard_error};
 use crate::goals::limits::Constraint;
 use crate::goals::objective::Objective;
+use crate::goals::{self, CLIENTS, Goals};
 
 /// The objectives and constraints of a search.
 #[derive(Clone, Debug, Default)]
@@ -36,10 +41,42 @@ pub(crate) struct Criteria {
     pub(crate) stated: Option<Arc<Goals>>,
     /// The objectives whose built-in limits a campaign removes, or replaces by its own.
     lifted: Vec<String>,
+    /// Whether only what the user has stated counts: no price, and no built-in limit.
+    pub(crate) is_bare: bool,
     /// How the results of several scenarios become one.
     pub(crate) combination: Combination,
     /// By scenario and objective, the unit of a relative loss.
     pub(crate) units: Vec<Vec<Option<f64>>>,
+}
+
+/// How a candidate stands to the constraints that the user has written.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Compliance {
+    /// It misses none beyond chance, and is not shown to mend one.
+    #[default]
+    Unchanged,
+    /// It misses none beyond chance, and is significantly nearer to one that the baseline misses.
+    Repaired,
+    /// It misses one beyond chance.
+    Missed,
+}
+
+/// On each seed, by how much a candidate violates each constraint.
+fn margins(goals: &Goals, baseline: &Figures, candidate: &Figures) -> Vec<Vec<Option<f64>>> {
+    candidate.beside(baseline).iter().flat_map(|measurement| goals.margins(measurement)).collect()
+}
+
+/// Those of one constraint.
+fn column(margins: &[Vec<Option<f64>>], constraint: usize) -> Vec<f64> {
+    margins.iter().filter_map(|row| row[constraint]).collect()
+}
+
+/// Half the 95 % interval of a mean. Too few values could hide anything, so they excuse nothing.
+fn chance(values: &[f64]) -> f64 {
+    if values.len() < PAIRS_MIN {
+        return 0.0;
+    }
+    errors(CONFIDENCE, values.len() - 1) * standard_error(values)
 }
 
 impl Criteria {
@@ -74,10 +111,20 @@ impl Criteria {
             has_state: scenarios.any(|named| named.inputs.scenario().has_state()),
             stated: Some(Arc::new(goals.clone())),
             lifted: written.chain(campaign.unconstrained.iter().cloned()).collect(),
+            is_bare: false,
             combination: campaign.combination,
             units: Vec::new(),
             family: None,
         }
+    }
+
+    /// The same without prices and built-in limits.
+    pub(super) fn only_stated(self) -> Self {
+        let stated = self.stated.as_deref().cloned().map(|mut goals| {
+            goals.constraints.retain(|constraint| !constraint.standing);
+            Arc::new(goals)
+        });
+        Criteria { stated, is_bare: true, ..self }
     }
 
     /// The objectives, with the constraints that a campaign states.
@@ -155,20 +202,80 @@ impl Criteria {
     /// By how much a candidate misses each of a campaign's constraints; 0 if it does not.
     pub(crate) fn misses(&self, baseline: &Figures, candidate: &Figures) -> Vec<f64> {
         let Some(goals) = &self.stated else { return Vec::new() };
-        let margins = Vec::from_iter(
-            candidate.beside(baseline).iter().flat_map(|measurement| goals.margins(measurement)),
-        );
-        (0..goals.constraints.len()).map(|at| goals.violation_over(at, &margins).max(0.0)).collect()
+        let margins = margins(goals, baseline, candidate);
+        let miss = |(at, constraint): (usize, &goals::Constraint)| {
+            let miss = goals.violation_over(at, &margins);
+            let is_noisy = constraint.standing && constraint.objective.name == CLIENTS;
+            if miss > 0.0 && is_noisy { miss - chance(&column(&margins, at)) } else { miss }
+                .max(0.0)
+        };
+        goals.constraints.iter().enumerate().map(miss).collect()
+    }
+
+    /// What held-out seeds say about the constraints that the user has written.
+    pub(crate) fn compliance(&self, baseline: &Figures, candidate: &Figures) -> Compliance {
+        let Some(goals) = &self.stated else { return Compliance::Unchanged };
+        let [before, after] = [baseline, candidate].map(|side| margins(goals, baseline, side));
+
+        let mut found = Compliance::Unchanged;
+        for (at, constraint) in goals.constraints.iter().enumerate() {
+            let [old, new] = [&before, &after].map(|margins| column(margins, at));
+            let noise = if constraint.probability.is_none() { chance(&new) } else { 0.0 };
+            if constraint.standing {
+                continue;
+            } else if goals.violation_over(at, &after) > noise {
+                return Compliance::Missed;
+            }
+
+            let pairs = Vec::from_iter(
+                before.iter().zip(&after).filter_map(|(old, new)| old[at].zip(new[at])),
+            );
+            let was_missed = goals.violation_over(at, &before) > 0.0 && !pairs.is_empty();
+            let is_nearer = average(new) < average(old);
+            if was_missed && is_nearer && Question::rise(&pairs).alone().is_significant() {
+                found = Compliance::Repaired;
+            }
+        }
+        found
+    }
+
+    /// A candidate's figures as the limits of a condition judge them. Where the search is not about
+    /// the error rate, the scenario's few failed requests count only beyond chance.
+    pub(crate) fn beyond_chance<'f>(
+        &self,
+        condition: Condition,
+        baseline: &Figures,
+        candidate: &'f Figures,
+    ) -> Cow<'f, Figures> {
+        let rise = candidate.error_rate - baseline.error_rate;
+        if rise <= 0.0
+            || condition != Condition::Scenario
+            || self.improves(ObjectiveKind::ClientLoss)
+        {
+            return Cow::Borrowed(candidate);
+        }
+        let at = ObjectiveKind::ClientLoss.index();
+        let pairs = baseline.measurements.iter().zip(&candidate.measurements);
+        let rises = Vec::from_iter(pairs.filter_map(|(old, new)| Some(new[at]? - old[at]?)));
+        let error_rate = candidate.error_rate - chance(&rises).min(rise);
+        Cow::Owned(Figures { error_rate, ..candidate.clone() })
+    }
+
+    /// Whether a figure is an objective, or a part of one.
+    fn improves(&self, kind: ObjectiveKind) -> bool {
+        let mut parts = self.objectives.iter().flat_map(|objective| &objective.0.parts);
+        parts.any(|(part, _)| part.kind == Some(kind))
     }
 
     /// [`Criteria::violation`], and by how much more than the baseline a candidate misses a
-    /// campaign's constraints. So the baseline is always feasible; the score rewards its repair.
+    /// campaign's constraints. So the baseline is always feasible; the score puts its repair first.
     pub(crate) fn violation_in_scenario(&self, baseline: &Figures, candidate: &Figures) -> f64 {
         let both =
             self.misses(baseline, baseline).into_iter().zip(self.misses(baseline, candidate));
         let more: f64 = both.map(|(before, after)| (after - before).max(0.0) / (1.0 + after)).sum();
+        let judged = self.beyond_chance(Condition::Scenario, baseline, candidate);
         // Otherwise it would gain by measuring nothing, as without a failure detector.
-        self.violation(baseline, candidate) + more + candidate.unmeasured(baseline) as f64
+        self.violation(baseline, &judged) + more + candidate.unmeasured(baseline) as f64
     }
 
     /// The violation in a condition. A campaign's own constraints bind only in its scenarios.
@@ -192,11 +299,9 @@ impl Criteria {
     /// Whether a cost is an objective, or left to a campaign. It then has neither limit nor price,
     /// so that the front shows what it buys.
     pub(crate) fn trades(&self, cost: Constraint) -> bool {
-        let mut parts = self.objectives.iter().flat_map(|objective| &objective.0.parts);
-        let is_objective =
-            cost.is_tradable() && parts.any(|(part, _)| part.kind == Some(cost.objectives()[0]));
+        let is_objective = cost.is_tradable() && self.improves(cost.objectives()[0]);
         let mut lifted = self.lifted.iter().filter_map(|name| ObjectiveKind::named(name));
-        is_objective || lifted.any(|kind| cost.objectives().contains(&kind))
+        self.is_bare || is_objective || lifted.any(|kind| cost.objectives().contains(&kind))
     }
 
     /// Whether the user has accepted that a figure rises in a condition. A campaign's own limits hold
@@ -238,6 +343,9 @@ impl Criteria {
     /// A candidate's total constraint violation: its excess over each limit that binds, plus the
     /// share of cases with a new collapse.
     pub(crate) fn violation(&self, baseline: &Figures, candidate: &Figures) -> f64 {
+        if self.is_bare {
+            return 0.0;
+        }
         let collapsed = candidate.collapses(baseline) as f64 / baseline.cases.len().max(1) as f64;
         self.binding().map(|limit| self.excess(limit, baseline, candidate)).sum::<f64>() + collapsed
     }

@@ -20,8 +20,6 @@ const ATTACK_BATCH: usize = 8;
 /// A change's part in the gain is first measured on one in so many episodes: those in which the
 /// winner gains most.
 const GAINFUL_ONE_IN: usize = 3;
-/// After so many restarts without a new candidate, a campaign has tried all that it can find.
-const RESTARTS_MAX: usize = 8;
 
 /// A search with so many trials shows its leader to the gate early. A smaller one would spend more
 /// trials on that than it has left to use what the gate finds.
@@ -118,9 +116,6 @@ pub(crate) struct Method {
     /// The conditions in which candidates are ranked.
     pub(crate) ranked_in: &'static [Condition],
     pub(crate) patience: Patience,
-    /// How often an algorithm for vectors that proposes nothing new is started again. Above 0, it is
-    /// also asked until each generation is full, since a campaign counts generations.
-    pub(crate) restarts: usize,
     /// The faults of one attack, and how many of them are tried at a time.
     pub(crate) attack_faults: usize,
     pub(crate) attack_batch: usize,
@@ -128,7 +123,11 @@ pub(crate) struct Method {
     pub(crate) gainful_one_in: usize,
     /// See [`Search::choice_seeds`](crate::stages::evolve::Search::choice_seeds).
     pub(crate) chooses_on_search_seeds: bool,
-    /// In the order in which they run, the cheapest first.
+    /// Whether the winner loses the changes that are not worth their price.
+    pub(crate) simplifies: bool,
+    /// Whether the best presets of a campaign give the first candidates.
+    pub(crate) starts_from_presets: bool,
+    /// Those of the gate, in the order in which they run, the cheapest first.
     pub(crate) checks: Vec<Check>,
     /// Whether the leader meets these checks once during the generations.
     pub(crate) gates_early: bool,
@@ -152,16 +151,16 @@ pub(crate) struct Method {
 
 impl Shape {
     /// The stages that this kind of search runs, in their order.
-    pub(super) fn stages(self, objectives: usize) -> Vec<Stage> {
+    pub(super) fn stages(self, objectives: usize, as_published: bool) -> Vec<Stage> {
         let stages = [
             (Stage::Evolve, true),
             // A campaign states how long it searches, and may be there to compare algorithms.
-            (Stage::Polish, !self.is_campaign),
+            (Stage::Polish, !self.is_campaign && !as_published),
             (Stage::Choose, true),
             (Stage::Front, objectives > 1),
-            (Stage::Guard, true),
+            (Stage::Guard, !as_published),
             (Stage::Confirm, true),
-            (Stage::OfferReplicas, self.has_episodes && objectives <= 1),
+            (Stage::OfferReplicas, self.has_episodes && objectives <= 1 && !as_published),
             (Stage::Explain, true),
             (Stage::Contest, self.is_campaign),
         ];
@@ -170,8 +169,8 @@ impl Shape {
 
     /// The stages of a search that is compared with one of this kind. Where the gate shapes the
     /// generations, a rival has to pass it too.
-    pub(super) fn stages_of_rivals(self) -> Vec<Stage> {
-        if self.is_campaign {
+    pub(super) fn stages_of_rivals(self, as_published: bool) -> Vec<Stage> {
+        if self.is_campaign || as_published {
             vec![Stage::Evolve, Stage::Choose]
         } else {
             vec![Stage::Evolve, Stage::Polish, Stage::Choose, Stage::Guard]
@@ -214,12 +213,13 @@ impl Method {
             parts: Part::ALL.to_vec(),
             ranked_in: &Condition::ALL,
             patience: Patience::Trials,
-            restarts: 0,
             attack_faults,
             // Where time matters, three rounds fill more workers than many.
             attack_batch: if is_sliced { attack_faults.div_ceil(3) } else { ATTACK_BATCH },
             gainful_one_in: if shape.has_episodes { GAINFUL_ONE_IN } else { 1 },
             chooses_on_search_seeds: !shape.is_campaign,
+            simplifies: !settings.as_published,
+            starts_from_presets: !settings.as_published,
             checks: checks
                 .into_iter()
                 .filter_map(|(check, is_due)| is_due.then_some(check))
@@ -245,7 +245,6 @@ impl Method {
 
         if shape.is_campaign {
             method.patience = Patience::Generations(settings.patience);
-            method.restarts = RESTARTS_MAX;
             // A campaign starts from its presets.
             method.parts.retain(|part| *part != Part::Starts);
             method.reference = None;
@@ -254,6 +253,12 @@ impl Method {
             // Episodes have surges and peak loads. A few drawn systems close to overload would
             // only stop candidates by chance, so the higher load is left to the verdict.
             method.ranked_in = &[Condition::Scenario, Condition::NoFaults, Condition::FewErrors];
+        }
+        if settings.as_published {
+            method.ranked_in = &[Condition::Scenario];
+            method.patience = Patience::Generations(settings.patience);
+            method.gates_early = false;
+            method.screens_leaders = false;
         }
         method
     }

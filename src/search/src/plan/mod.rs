@@ -3,6 +3,7 @@
 //! Flags or a campaign file give the genes, the seeds, the size, the method and the stages. Only
 //! this module asks whether there are episodes, a campaign or slices.
 
+mod additions;
 pub(crate) mod advice;
 pub(crate) mod budget;
 pub(crate) mod change;
@@ -172,6 +173,7 @@ impl SearchPlan {
     fn of_parts(parts: Parts<'_>) -> Result<SearchPlan, InputError> {
         let Parts { phases, baseline, request, space, criteria, settings, shape } = parts;
         let inputs = &phases[phases.len() - 1][0];
+        let criteria = if settings.as_published { criteria.only_stated() } else { criteria };
 
         // A file of the user's may move or change, so the result extends the copy in its own
         // folder.
@@ -189,7 +191,7 @@ impl SearchPlan {
             seed: inputs.seed(),
             search_trials,
             analysis: None,
-            stages: shape.stages(criteria.objectives.len()),
+            stages: shape.stages(criteria.objectives.len(), settings.as_published),
             shares: None,
             method: Method::new(shape, inputs, &settings, search_trials, stress),
             seeds: Seeds::new(shape, inputs, &settings),
@@ -232,7 +234,7 @@ impl SearchPlan {
         })?;
         plan.criteria.objectives = objectives.to_vec();
         plan.campaign.clone_from(&self.campaign);
-        plan.stages = self.shape.stages_of_rivals();
+        plan.stages = self.shape.stages_of_rivals(settings.as_published);
         Ok(if self.shares.is_some() { plan.with_shares() } else { plan })
     }
 
@@ -314,6 +316,11 @@ impl SearchPlan {
             Some(_) => SearchError::Request(message),
             None => SearchError::TrialFailed(message),
         }
+    }
+
+    /// Whether its winner has to pass the gate.
+    pub(crate) fn has_gate(&self) -> bool {
+        self.stages.contains(&Stage::Guard)
     }
 
     /// Whether candidates are ranked on slices of the system.

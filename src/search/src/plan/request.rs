@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::campaign::file;
 use crate::campaign::file::AlgorithmName;
-use crate::campaign::settings::Settings;
+use crate::campaign::settings::{SEARCH_SEEDS, Settings};
 use crate::campaign::variant::Variant;
 use crate::genes::space::Space;
 use crate::goals::objective::Objective;
@@ -101,7 +101,12 @@ impl Request {
 
     /// Some settings with the requested population and operators.
     pub(crate) fn settings(&self, usual: &Settings) -> Result<Settings, String> {
-        self.operators.applied_to(usual).map_err(|problems| {
+        // Without a race, the first seeds are all that a candidate runs.
+        let mut usual = usual.clone();
+        if self.operators.as_published == Some(true) {
+            usual.seeds = (SEARCH_SEEDS as u64, SEARCH_SEEDS as u64);
+        }
+        self.operators.applied_to(&usual).map_err(|problems| {
             let fix = problems[0].expected.iter().chain(&problems[0].help);
             format!(
                 "--search: {}{}",

@@ -157,6 +157,9 @@ impl Seeds {
             // Polishing adds episodes, since one that is rare may hold much of the loss.
             search_max *= 2;
         }
+        if settings.as_published {
+            search_max = members;
+        }
 
         let held_out = scale * settings.held_out as usize;
         let others = Seeds::others_among(held_out, scale);
@@ -181,7 +184,7 @@ impl Seeds {
         let episodes = shape.has_episodes.then(|| Arc::clone(inputs.stated_scenario()));
         let plan = SeedPlan::new(inputs.seed());
         Seeds {
-            search: draw(episodes.as_deref(), &plan.search, search_max),
+            search: draw(episodes.as_deref(), &plan.search, search_max.max(MEMBER_OTHERS * scale)),
             members,
             search_max,
             scale,

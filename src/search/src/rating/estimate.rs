@@ -57,7 +57,8 @@ pub(crate) fn ends_of_gain(objective: &Objective, baseline: f64, gain: Interval)
 /// The values after two rises of the baseline's loss, the lower one first.
 fn ends(objective: &Objective, baseline: f64, rises: [f64; 2]) -> [f64; 2] {
     let least = if baseline >= 0.0 { 0.0 } else { f64::NEG_INFINITY };
-    let mut ends = rises.map(|rise| objective.value((baseline + rise).max(least)));
+    let most = if objective.is_share() && baseline <= 1.0 { 1.0 } else { f64::INFINITY };
+    let mut ends = rises.map(|rise| objective.value((baseline + rise).max(least).min(most)));
     ends.sort_by(f64::total_cmp);
     ends
 }

@@ -25,9 +25,10 @@ pub(crate) const REMEDY_PRICE: f64 = 0.01;
 /// The price of a second replica for single ones, where that is allowed. Twice as many pods have to remove a
 /// quarter of the loss; at the usual price they could never pay.
 const SECOND_REPLICAS_PRICE: f64 = 0.25;
-/// Meeting a constraint that the baseline misses is worth so many times its whole loss, since
-/// constraints come before objectives.
-const REPAIR_REWARD: f64 = 10.0;
+/// Constraints come before objectives (Deb 2000). So coming nearer to those that the baseline misses is
+/// worth more than any gain, and meeting them all is worth more than coming nearer.
+const NEARER_REWARD: f64 = 1e4;
+const MEETING_REWARD: f64 = 1e8;
 
 /// Weight of the error rate beside missed SLOs. It guides the search where all candidates miss or
 /// meet them alike.
@@ -69,7 +70,7 @@ impl Scoring {
         let gains = self.criteria.objectives.iter().enumerate().map(|(at, objective)| {
             let unit = self.unit.loss(at).abs().max(objective.least_unit());
             let gain = (baseline.loss(at) - candidate.loss(at)) / unit;
-            match objective.kind() {
+            match objective.kind().filter(|_| !self.criteria.is_bare) {
                 Some(ObjectiveKind::ClientLoss) if !objective.0.relative => fewer_errors,
                 Some(ObjectiveKind::SloExcess) => {
                     (1.0 - ERROR_RATE_WEIGHT) * gain + ERROR_RATE_WEIGHT * fewer_errors
@@ -90,9 +91,9 @@ impl Scoring {
     /// scores 0, and higher is better.
     pub(crate) fn score(&self, baseline: &Figures, candidate: &Figures, size: f64) -> f64 {
         let costs = Constraint::ALL.into_iter().filter(|cost| !self.criteria.trades(*cost));
-        let price = REMEDY_PRICE * size
+        let price = if self.criteria.is_bare { 0.0 } else { REMEDY_PRICE * size }
             + costs.map(|cost| self.price_of(cost, baseline, candidate)).sum::<f64>();
-        self.gain(baseline, candidate) - price + REPAIR_REWARD * self.repair(baseline, candidate)
+        self.gain(baseline, candidate) - price + self.repair(baseline, candidate)
     }
 
     /// The price of what a candidate adds to a cost.
@@ -108,16 +109,19 @@ impl Scoring {
         discounted.of(before, before + second) + price.of(before, after - second)
     }
 
-    /// The shares by which a candidate comes nearer to the constraints that the baseline misses.
+    /// The reward for coming nearer to the constraints that the baseline misses.
     fn repair(&self, baseline: &Figures, candidate: &Figures) -> f64 {
-        let before = self.criteria.misses(baseline, baseline);
-        let after = self.criteria.misses(baseline, candidate);
-
-        let missed = self.criteria.misses(&self.unit, &self.unit).into_iter().enumerate();
-        missed
-            .filter(|(_, unit)| *unit > 0.0)
-            .map(|(at, unit)| (before[at] - after[at]) / unit)
-            .sum()
+        let units = self.criteria.misses(&self.unit, &self.unit);
+        if units.iter().all(|unit| *unit == 0.0) {
+            return 0.0;
+        }
+        let penalty = |side| {
+            let misses = self.criteria.misses(baseline, side).into_iter().zip(&units);
+            let shares: f64 =
+                misses.filter(|(_, unit)| **unit > 0.0).map(|(miss, unit)| miss / unit).sum();
+            if shares > 0.0 { MEETING_REWARD + NEARER_REWARD * shares } else { 0.0 }
+        };
+        penalty(baseline) - penalty(candidate)
     }
 }
 

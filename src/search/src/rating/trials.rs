@@ -78,6 +78,21 @@ struct Observed {
     figures: Figures,
 }
 
+type Known = BTreeMap<Key, BTreeMap<Seed, TrialResult>>;
+
+/// One trial.
+pub(crate) struct Ran<'t> {
+    pub(crate) phase: usize,
+    pub(crate) changes: &'t Changes,
+    pub(crate) variant: &'t Variant,
+    pub(crate) size: Size,
+    pub(crate) seed: Seed,
+    /// The position of its scenario.
+    pub(crate) scenario: usize,
+    /// Its reading, with the figures of its seed over all scenarios; or why a trial of that seed failed.
+    pub(crate) outcome: Result<(&'t Reading, &'t Figures), &'t str>,
+}
+
 /// The results of a seed, or why one of its trials failed.
 type TrialResult = Result<Observed, String>;
 
@@ -116,7 +131,9 @@ pub(crate) struct Trials<'a> {
     pub(super) size: Size,
     /// The baseline's inputs in each variant, or why the scenario cannot have its faults.
     variants: BTreeMap<Variant, Result<Vec<Inputs>, String>>,
-    known: BTreeMap<Key, BTreeMap<Seed, TrialResult>>,
+    known: Known,
+    /// The results of earlier phases, with their numbers.
+    earlier: Vec<(usize, Known)>,
     /// Those of the held-out seeds, once a verdict has drawn them.
     pub(crate) weights: Weights,
     hazards: Hazards,
@@ -133,6 +150,7 @@ impl<'a> Trials<'a> {
             size: plan.size,
             variants: BTreeMap::new(),
             known: BTreeMap::new(),
+            earlier: Vec::new(),
             weights: Weights::new(),
             hazards: Vec::new(),
             criteria: plan.criteria.clone(),
@@ -162,11 +180,11 @@ impl<'a> Trials<'a> {
         std::mem::replace(&mut self.hazards, hazards)
     }
 
-    /// Switches to the scenarios of a phase, and forgets the results of earlier phases.
+    /// Switches to the scenarios of a phase, and puts the results of earlier phases aside.
     pub(crate) fn enter(&mut self, phase: usize) -> Result<(), Stopped> {
+        self.earlier.push((self.phase, std::mem::take(&mut self.known)));
         self.phase = phase;
         self.variants.clear();
-        self.known.clear();
         self.criteria.units = self.units()?;
         Ok(())
     }
@@ -328,8 +346,9 @@ impl<'a> Trials<'a> {
                 [BASELINE, changes].map(|side| self.mean(side, (condition, &seeds)));
             let (before, after) = before.ok().zip(after.ok()).filter(|_| !seeds.is_empty())?;
 
+            let judged = self.criteria.beyond_chance(condition, &before, &after);
             let is_exceeded =
-                |limit: &Constraint| self.criteria.excess(*limit, &before, &after) > 0.0;
+                |limit: &Constraint| self.criteria.excess(*limit, &before, &judged) > 0.0;
             let limit = self.criteria.binding().find(is_exceeded)?;
             Some(BrokenLimit {
                 limit,
@@ -453,6 +472,37 @@ impl<'a> Trials<'a> {
             }
         }
         faults
+    }
+
+    /// Every trial of a candidate so far.
+    pub(crate) fn all(&self) -> Vec<Ran<'_>> {
+        let earlier = self.earlier.iter().map(|(phase, known)| (*phase, known));
+        let mut all = Vec::new();
+        for (phase, known) in earlier.chain([(self.phase, &self.known)]) {
+            for (Key { changes, variant, size }, by_seed) in known {
+                for (&seed, result) in by_seed {
+                    let ran = |scenario, outcome| Ran {
+                        phase,
+                        changes,
+                        variant,
+                        size: *size,
+                        seed,
+                        scenario,
+                        outcome,
+                    };
+                    match result {
+                        Ok(Observed { readings, figures }) => all.extend(
+                            readings
+                                .iter()
+                                .enumerate()
+                                .map(|(at, one)| ran(at, Ok((one, figures)))),
+                        ),
+                        Err(why) => all.push(ran(0, Err(why))),
+                    }
+                }
+            }
+        }
+        all
     }
 
     /// Trials so far.

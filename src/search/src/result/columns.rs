@@ -84,17 +84,28 @@ fn of_candidates(frame: &mut Frame, campaign: &SearchCampaign, rows: &[(&Changes
 
 pub(super) fn of_generations(frame: &mut Frame, campaign: &SearchCampaign, steps: &[Step]) {
     let width = campaign.goals.targets.len();
-    let help = "Trials that racing has saved so far.";
-    frame.counts("trials_saved", help, |row| Some(steps[row].saved));
+    let fronts = Vec::from_iter(steps.iter().map(front));
     let help = "Share of the population that meets the campaign's constraints.";
     let share = |step: &Step| feasible(step).count() as f64 / step.members.len() as f64;
     frame.numbers("feasible", "ratio", help, |row| Some(share(&steps[row])));
     let help = "Members of the population on its Pareto front.";
-    frame.counts("front", help, |row| Some((front(&steps[row]).len() / width) as u64));
-    let help = "Between that front and twice the baseline's losses, in units of the baseline's.";
-    frame.numbers("hypervolume", "", help, |row| Some(volume(&steps[row])));
+    frame.counts("front", help, |row| Some((fronts[row].len() / width) as u64));
+
+    let references = Vec::from_iter(steps.iter().map(|step| reference(campaign, step)));
+    let help = "Between that front and the point in the columns `reference_…`: in units of the \
+        baseline's losses, or of the objectives if the campaign states that point.";
+    frame.numbers("hypervolume", "", help, |row| {
+        let (point, unit) = &references[row];
+        Some(hypervolume(&fronts[row], point) / unit)
+    });
+    for (at, target) in campaign.goals.targets.iter().enumerate() {
+        let value = |row: usize| Some(target.shown(references[row].0[at]));
+        let help = "The reference point of the hypervolume.";
+        frame.numbers(&format!("reference_{}", target.name), target.unit(), help, value);
+    }
+
     let help = "Spacing of that front (Schott 1995).";
-    frame.numbers("spacing", "", help, |row| Some(spacing(&front(&steps[row]), width)));
+    frame.numbers("spacing", "", help, |row| Some(spacing(&fronts[row], width)));
     frame.texts("preset", "The best preset.", |row| Some(steps[row].preset.as_ref()?.0.clone()));
     for (at, target) in campaign.goals.targets.iter().enumerate() {
         let name = format!("preset_{}", target.name);
@@ -117,9 +128,13 @@ fn front(step: &Step) -> Vec<f64> {
     feasible(step).filter(leads).flatten().copied().collect()
 }
 
-fn volume(step: &Step) -> f64 {
+/// The reference point of the hypervolume, and the volume that counts as 1.
+fn reference(campaign: &SearchCampaign, step: &Step) -> (Vec<f64>, f64) {
+    if let Some(point) = &campaign.reference_point {
+        return (point.clone(), 1.0);
+    }
     // A loss of 0 has no multiples: the unit is 1 then.
     let size = |loss: &f64| if *loss == 0.0 { 1.0 } else { loss.abs() };
-    let reference: Vec<f64> = step.baseline.iter().map(|loss| loss + size(loss)).collect();
-    hypervolume(&front(step), &reference) / step.baseline.iter().map(size).product::<f64>()
+    let point = step.baseline.iter().map(|loss| loss + size(loss)).collect();
+    (point, step.baseline.iter().map(size).product())
 }

@@ -24,7 +24,7 @@ use crate::stages::answer::study::{BEST, RECOMMENDED, REPORT, SO_FAR};
 use crate::stages::answer::{Row, SearchResult};
 use crate::stages::attack::StressTest;
 use crate::storage::tables::{
-    CURVES, FAULTS, FOR_IOHANALYZER, FRONT, GENERATIONS, HISTORY, LEADERS, VERDICT,
+    CURVES, FAULTS, FOR_IOHANALYZER, FRONT, GENERATIONS, HISTORY, LEADERS, TRIALS, VERDICT,
 };
 use crate::storage::{BASE_STACK, CAMPAIGN, EvolveError, SCENARIO_SEARCH, SEARCHES, TRIAL_LOG};
 use crate::stress::files::scenario_files;
@@ -78,6 +78,7 @@ pub(crate) fn begin(
         VERDICT,
         CURVES,
         FAULTS,
+        TRIALS,
         WORST_FAULTS,
         LEADERS,
         FOR_IOHANALYZER,

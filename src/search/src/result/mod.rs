@@ -12,5 +12,6 @@ pub(crate) mod recommendation;
 pub(crate) mod sections;
 pub mod summary;
 pub(crate) mod tables;
+pub(crate) mod trial_table;
 pub(crate) mod upgrade;
 mod verdict_tables;

@@ -25,6 +25,7 @@ use crate::campaign::settings::HELD_OUT_SEEDS;
 use crate::campaign::{Frozen, SearchCampaign};
 use crate::genes::difference::Difference;
 use crate::goals::objective::Objective;
+use crate::pick::objection_of_gate;
 use crate::plan::conditions::conditions_of;
 use crate::plan::criteria::Criteria;
 use crate::plan::seeds::{GATE_SEED, Sample, Seeds};
@@ -78,6 +79,9 @@ pub(crate) struct Stored {
     /// What the changes may make worse.
     #[serde(default)]
     pub(crate) tolerance: Tolerance,
+    /// Whether the search has had no gate, which an export then runs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    lacks_gate: bool,
     /// The warning of the stress test, which an export does not repeat.
     #[serde(default)]
     under_stress: Option<String>,
@@ -110,7 +114,8 @@ pub struct Recommendation {
     pub parameters: Vec<String>,
     /// The verdict of the search.
     pub verdict: Verdict,
-    /// Whether that verdict is of another model or of other values, and has to be measured again.
+    /// Whether that verdict is of another model or of other values, or lacks the gate, and has to be
+    /// measured again.
     pub is_outdated: bool,
     /// Says so if these changes are not those that the search has written.
     pub correction: Option<String>,
@@ -122,6 +127,7 @@ pub struct Recommendation {
     weights: Vec<f64>,
     size: Size,
     tolerance: Tolerance,
+    lacks_gate: bool,
     under_stress: Option<String>,
     folder: Option<PathBuf>,
 }
@@ -186,6 +192,7 @@ impl Stored {
             campaign: plan.campaign().map(Frozen::of),
             size: plan.size.with_all_services(),
             tolerance: result.tolerance,
+            lacks_gate: !plan.has_gate(),
             under_stress: result.stress_warning(),
             second_answer: result.second_answers().next().map(|point| point.point),
             held_out,
@@ -245,6 +252,7 @@ impl Recommendation {
             weights: Vec::new(),
             size: Size::Whole,
             tolerance: Tolerance::Nothing,
+            lacks_gate: false,
             under_stress: None,
             folder: None,
         }
@@ -309,9 +317,10 @@ impl Recommendation {
             weights: stored.weights,
             size: stored.size,
             tolerance: stored.tolerance,
+            lacks_gate: stored.lacks_gate,
             under_stress: stored.under_stress,
             verdict,
-            is_outdated: is_edited || stored.method != METHOD,
+            is_outdated: is_edited || stored.method != METHOD || stored.lacks_gate,
             correction,
             allows_duplicates,
             folder: Some(folder.to_owned()),
@@ -375,6 +384,11 @@ impl Recommendation {
             let findings = review(&table, &model, stack, &criteria, true)?.findings;
             objection = self.tolerance.objection(&findings, Evidence::Review);
             setbacks.extend(findings.iter().flat_map(Judged::setbacks));
+        }
+        if let Some(folder) =
+            self.folder.as_ref().filter(|_| self.lacks_gate && objection.is_none())
+        {
+            objection = objection_of_gate(folder, &table, self.tolerance)?;
         }
         confirmation.conclude(setbacks, objection);
         Ok(Verdict {

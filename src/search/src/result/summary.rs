@@ -186,6 +186,7 @@ impl Advice {
                 "held-out seeds confirm the gain"
             }
             Finding::Inconclusive => "the difference is not significant on held-out seeds",
+            Finding::Infeasible => "the best candidate misses a constraint on held-out seeds",
             Finding::TooSmall => "the gain is too small to matter",
             Finding::Worse => "the changes are significantly worse on held-out seeds",
             Finding::NothingFound => "no candidate gained enough without doing harm elsewhere",

@@ -39,6 +39,8 @@ pub(crate) fn write_search(
     frame.counts("trials", "Trials so far, without those of the gate.", |row| {
         Some(steps[row].trials)
     });
+    let help = "Trials that racing has saved so far.";
+    frame.counts("trials_saved", help, |row| Some(steps[row].saved));
     let seeds = plan.seeds.members as u64;
     frame.counts("seeds", "Search seeds behind the figures of this row.", |_| Some(seeds));
 
@@ -85,7 +87,7 @@ fn add_successes(frame: &mut Frame, Course { candidates, steps }: &Course) {
     for (operator, counts) in counts {
         let help = "Candidates that this operator has made so far.";
         frame.counts(&format!("made_{operator}"), help, |row| Some(counts[row][0]));
-        let help = "The share of them that got among the six best feasible candidates.";
+        let help = "The share of them that were in the population after a generation.";
         let share = |row: usize| ratio(counts[row][1] as f64, counts[row][0] as f64);
         frame.numbers(&format!("success_{operator}"), "ratio", help, share);
     }
@@ -113,6 +115,11 @@ fn add_mechanisms(frame: &mut Frame, plan: &SearchPlan, steps: &[Step]) {
     if plan.settings.islands.is_some() {
         let help = "Exchanges of migrants so far in this phase.";
         frame.counts("migrations", help, |row| Some(learned(row).migrations));
+    }
+
+    if learned(0).restarts.is_some() {
+        let help = "How often CMA-ES has started again in this phase.";
+        frame.counts("restarts", help, |row| learned(row).restarts);
     }
 
     if plan.last_phase() > 0 {

@@ -85,7 +85,11 @@ pub(crate) fn choose_among(
         return rate(trials, &track.scoring, &[Changes::new()], validation);
     };
 
-    trials.if_there_is_room(|trials| search.simplify(trials, track, sample.others, &mut winner))?;
+    if trials.plan.method.simplifies {
+        trials.if_there_is_room(|trials| {
+            search.simplify(trials, track, sample.others, &mut winner)
+        })?;
+    }
     finalists.retain(|finalist| finalist.changes != winner.changes);
     finalists.insert(0, winner);
 

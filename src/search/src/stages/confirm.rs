@@ -38,6 +38,7 @@ impl Run<'_> {
             // Only harm or an exceeded limit leads to another verdict. Trying again after an
             // inconclusive one would confirm gains that are only chance.
             let has_verdicts_left = self.effort.earlier_verdicts + 1 < VERDICTS_MAX
+                && self.plan.has_gate()
                 && self.has_room_for_gate(Share::Gate, 1);
             if has_verdicts_left
                 && (self.guard.wants_another() || self.object_to_limits(&confirmation)?)
@@ -115,7 +116,7 @@ impl Run<'_> {
         }
 
         // The held-out trials are new cases, any of which may show harm.
-        if plan.method.checks.contains(&Check::SingleCases) {
+        if plan.has_gate() && plan.method.checks.contains(&Check::SingleCases) {
             self.check(Check::SingleCases)?;
         }
         Ok(confirmation)

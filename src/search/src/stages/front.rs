@@ -63,9 +63,33 @@ fn validate(
     let found = of_search(trials, search);
     let mut ranked = rank(trials, &search.scoring, &found, sample)?;
     let beats = |first: &Changes, second: &Changes| is_no_worse(trials, first, second, sample);
-    ranked.retain(|candidate| candidate.is_feasible() && !beats(BASELINE, &candidate.changes));
-    if ranked.is_empty() || (winner.is_feasible() && !beats(BASELINE, &winner.changes)) {
+    // A point that misses the user's constraints is no alternative to a winner that is nearer to them.
+    let miss = |changes: &Changes| -> f64 {
+        let batch = (Condition::Scenario, sample.scenario);
+        let [Ok(before), Ok(after)] = [BASELINE, changes].map(|side| trials.mean(side, batch))
+        else {
+            return f64::INFINITY;
+        };
+        trials.criteria().misses(&before, &after).iter().sum()
+    };
+    let is_gain = |changes: &Changes| !beats(BASELINE, changes) || miss(changes) < miss(BASELINE);
+    ranked.retain(|candidate| candidate.is_feasible() && is_gain(&candidate.changes));
+    let least = ranked
+        .iter()
+        .chain([&winner])
+        .map(|point| miss(&point.changes))
+        .fold(f64::INFINITY, f64::min);
+    ranked.retain(|point| miss(&point.changes) <= least);
+    let is_offered = winner.is_feasible() && miss(&winner.changes) <= least;
+    if ranked.is_empty() || (is_offered && is_gain(&winner.changes)) {
         ranked.insert(0, winner);
+    }
+    if !trials.plan.settings.is_guided() {
+        // These algorithms are asked for the front itself, whatever its points cost.
+        let all = Vec::from_iter(ranked.iter().map(|point| point.changes.clone()));
+        let is_dominated =
+            |point: &Changes| all.iter().any(|other| beats(other, point) && !beats(point, other));
+        ranked.retain(|point| !is_dominated(&point.changes));
     }
     // If one of two points dominates the other, only the one with the better score stays. The other
     // is worse, or its further changes are not worth their price.
@@ -87,10 +111,12 @@ pub(crate) fn of_search(trials: &Trials<'_>, search: &Search<'_>) -> Vec<Changes
     let mut tried: Vec<&Changes> = search.history.iter().map(|tried| &tried.changes).collect();
     tried.retain(|changes| trials.seeds_run(changes, seeds).len() == seeds.len());
     tried.shared_sort_by_key(|changes| changes.len());
+    let baseline = trials.mean(BASELINE, (Condition::Scenario, seeds)).unwrap_or_default();
     let mut front: Vec<(&Changes, Vec<f64>)> = Vec::new();
     for changes in tried {
         let Ok(figures) = trials.mean(changes, (Condition::Scenario, seeds)) else { continue };
-        let is_feasible = trials.known_violation(changes, (Condition::Scenario, seeds)) == 0.0;
+        let is_feasible = trials.known_violation(changes, (Condition::Scenario, seeds)) == 0.0
+            && trials.criteria().misses(&baseline, &figures).iter().all(|miss| *miss == 0.0);
         let losses = figures.all_losses();
         if is_feasible && !front.iter().any(|(_, other)| covers(other, &losses)) {
             front.retain(|(_, other)| !covers(&losses, other));
@@ -117,6 +143,6 @@ fn is_no_worse(trials: &Trials<'_>, first: &Changes, second: &Changes, sample: S
 }
 
 /// Whether the first losses are no higher in any objective.
-fn covers(first: &[f64], second: &[f64]) -> bool {
+pub(super) fn covers(first: &[f64], second: &[f64]) -> bool {
     first == second || dominance(first, second) == Dominance::First
 }

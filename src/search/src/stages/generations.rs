@@ -17,6 +17,9 @@ use crate::rating::objective::{baseline_figures, settle_objective};
 use crate::rating::scoring::Scoring;
 use crate::rating::trials::{BASELINE, Trials};
 
+/// Up to so many candidates and generations, each generation is recorded.
+const RECORDED_ALWAYS: usize = 1_000;
+
 /// Starts the search of a phase. The baseline's first trials give the unit of all scores, and the
 /// objective if none is named.
 pub(super) fn begin<'a>(trials: &mut Trials<'a>, phase: usize) -> Result<Search<'a>, SearchError> {
@@ -53,6 +56,7 @@ impl Run<'_> {
         self.effort.ended = loop {
             let phase = self.plan.phase_of(self.search.generation() as u64 + 1, is_spent);
             if phase != self.trials.phase {
+                self.catch_up()?;
                 self.search = begin(&mut self.trials, phase)?;
                 self.search.follow(self.course.clone());
             }
@@ -68,6 +72,7 @@ impl Run<'_> {
             }
         };
 
+        self.catch_up()?;
         self.refuse_if_all_have_failed()?;
         Ok(self.search.use_equal_weights(&mut self.trials)?)
     }
@@ -124,7 +129,16 @@ impl Run<'_> {
     fn run_generation(&mut self) -> Result<(), SearchError> {
         self.show_generation();
         self.search.run_generation(&mut self.trials)?;
-        self.record()
+
+        // A record has every candidate, so one after each generation would take quadratic time.
+        let (known, all) = (self.effort.candidates, self.search.history.len());
+        let is_long = all > RECORDED_ALWAYS || self.search.generation() > RECORDED_ALWAYS;
+        if is_long && all < known + known / 2 { Ok(()) } else { self.record() }
+    }
+
+    /// Records the generations that a long search has not recorded yet.
+    fn catch_up(&mut self) -> Result<(), SearchError> {
+        if self.effort.generations < self.search.generation() { self.record() } else { Ok(()) }
     }
 
     /// Updates the record of the search, and hands it over to be stored.

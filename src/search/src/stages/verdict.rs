@@ -19,7 +19,7 @@ use crate::goals::limits::Constraint;
 use crate::goals::objective::Objective;
 use crate::plan::SearchError;
 use crate::plan::conditions::{Condition, Conditions};
-use crate::plan::criteria::Criteria;
+use crate::plan::criteria::{Compliance, Criteria};
 use crate::plan::seeds::Sample;
 
 /// The most seeds that each other condition gets while its result is inconclusive.
@@ -41,6 +41,8 @@ pub enum Finding {
     TooSmall,
     /// It is significantly worse in an objective, or does harm.
     Worse,
+    /// It misses a constraint that the user has written, beyond chance.
+    Infeasible,
     /// The search found no change that is worth its price.
     NothingFound,
 }
@@ -110,6 +112,9 @@ pub struct Confirmation {
     pub comparisons: Vec<Comparison>,
     /// The constraints of a campaign that the winner misses, in words.
     pub missed: Vec<String>,
+    /// How it stands to those that the user has written.
+    #[serde(skip)]
+    pub(crate) compliance: Compliance,
     /// What the winner makes worse, outside the stress test.
     pub setbacks: Vec<Setback>,
     /// The setback for which it is not recommended, if any.
@@ -222,8 +227,15 @@ impl Hearing<'_> {
             .flat_map(|goals| goals.missed(&goals.evaluate(&measurements), &measurements));
 
         let rng = &mut Rng::new(seeds[0].derive("evolve/verdict", 0), 0);
+        let compliance = criteria.compliance(&comparisons[0].baseline, &comparisons[0].optimized);
         Ok(Confirmation {
-            finding: overall_finding(&outcomes),
+            // Constraints come before objectives.
+            finding: match compliance {
+                Compliance::Missed => Finding::Infeasible,
+                Compliance::Repaired => Finding::Confirmed,
+                Compliance::Unchanged => overall_finding(&outcomes),
+            },
+            compliance,
             error_rate_improvement,
             missed: missed.collect(),
             setbacks: Vec::new(),

@@ -20,6 +20,8 @@ pub const VERDICT: &str = "verdict.parquet";
 pub const CURVES: &str = "curves.parquet";
 /// The faults of the held-out seeds, before and after.
 pub const FAULTS: &str = "faults.parquet";
+/// Every trial of a candidate.
+pub const TRIALS: &str = "trials.parquet";
 /// Every candidate that has led one of the searches of a comparison of algorithms.
 pub const LEADERS: &str = "leaders.parquet";
 /// The same for IOHanalyzer.
@@ -95,10 +97,25 @@ impl Frame {
         file: &str,
         sorted_by: &[&str],
     ) -> Result<(), ResultsError> {
+        self.write_below(None, folder, file, sorted_by)
+    }
+
+    /// The same below some `earlier` rows with the same columns.
+    pub(crate) fn write_below(
+        self,
+        earlier: Option<DataFrame>,
+        folder: &Path,
+        file: &str,
+        sorted_by: &[&str],
+    ) -> Result<(), ResultsError> {
         let (columns, about): (Vec<Column>, Vec<About>) = self.columns.into_iter().unzip();
         let mut frame =
             DataFrame::new(self.rows, columns).expect("columns of one length with distinct names");
         let place = folder.join(file);
+        if let Some(earlier) = earlier.filter(|earlier| earlier.schema() == frame.schema()) {
+            frame = earlier.vstack(&frame).map_err(ResultsError::table(&place))?;
+            frame.rechunk_mut();
+        }
         let replacement = Replacement::begin(&place)?;
         let name = file.trim_suffix(".parquet");
         write_frame(replacement.file(), name, &mut frame, &about, sorted_by)

@@ -112,12 +112,17 @@ fn ranges_and_reach_bound_what_is_searched() {
     };
     let reach = Genes::new(Configuration::default(), &["health.heartbeat"], 2.0, &[]).unwrap();
     assert_eq!((seconds(&reach, 0.0), seconds(&reach, 1.0)), (0.05, 0.2));
-    let range = Range { name: "health.heartbeat", numbers: Some((0.02, 0.03)), choices: None };
+    let range =
+        Range { name: "health.heartbeat", numbers: Some((0.02, 0.03)), choices: None, scale: None };
     let narrow =
         Genes::new(Configuration::default(), &["health.heartbeat"], 2.0, &[range]).unwrap();
     assert_eq!((seconds(&narrow, 0.0), seconds(&narrow, 1.0)), (0.02, 0.03));
-    let choice =
-        Range { name: "health.detector", numbers: None, choices: Some(vec!["chen", "timeout"]) };
+    let choice = Range {
+        name: "health.detector",
+        numbers: None,
+        choices: Some(vec!["chen", "timeout"]),
+        scale: None,
+    };
     let names = ["health.detector", "health.threshold", "health.timeout"];
     let chosen = Genes::new(Configuration::default(), &names, 2.0, &[choice]).unwrap();
     let found: Vec<&str> = chosen.tunables().map(|tunable| tunable.name).collect();

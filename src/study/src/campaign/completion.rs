@@ -55,6 +55,15 @@ pub(super) fn complete<T: Borrow<End>>(
     written
         .push((entry(name, tables::CONFIGURATIONS, table.frame.height() as u64, &sorted_by), file));
 
+    if let Some(design) = campaign.design() {
+        let name = "effects";
+        let mut table = tables::effects(campaign, &design, &overview.summary);
+        let file = folder.write(tables::EFFECTS, |sink| {
+            write_frame(sink, name, &mut table.frame, &table.about, &[])
+        })?;
+        written.push((entry(name, tables::EFFECTS, table.frame.height() as u64, &[]), file));
+    }
+
     let mut rows = 0;
     let file = folder.write(tables::INCIDENTS, |sink| {
         let places = tables::RunPlaces::of(campaign);

@@ -61,7 +61,7 @@ pub use snapshot::Snapshot;
 pub use stored::{StoredCampaign, StoredConfiguration, read_stored};
 pub use summary::{ConfigurationSummary, Summary};
 pub use sweep::{Opening, Sweep, free_folder};
-pub use tables::{CONFIGURATIONS, INCIDENTS, RUNS};
+pub use tables::{CONFIGURATIONS, EFFECTS, INCIDENTS, RUNS};
 pub use workers::Step;
 
 /// A campaign that has been read and expanded.

@@ -183,8 +183,19 @@ impl Range {
 pub struct Design {
     /// The paths of the axes.
     pub paths: Vec<String>,
-    /// The coordinates of each point. One that is invalid or excluded has no configuration.
-    points: Vec<(Vec<f64>, Option<usize>)>,
+    points: Vec<Point>,
+}
+
+/// The value of each setting unless that is a text, and the configuration unless the point is invalid or
+/// excluded.
+type Point = (Vec<Option<f64>>, Option<usize>);
+
+/// What a value counts as when values are put in order. A switch that is on is the higher one.
+fn number(value: &toml::Value) -> Option<f64> {
+    match Value::from_toml(value)? {
+        Value::Truth(is_on) => Some(f64::from(is_on)),
+        other => Some(other.in_unit()?.0),
+    }
 }
 
 impl Design {
@@ -197,16 +208,17 @@ impl Design {
     ) -> Option<Design> {
         let parsed = file::parse(text).ok()?;
         let paths = Vec::from_iter(parsed.axes.iter().map(|axis| axis[0].path.clone()));
-        let coordinates = parsed.points?;
+        let count = parsed.points.as_ref()?.len();
 
         let values = |at: usize| paths.iter().map(|path| value(at, path)).collect();
         let places: BTreeMap<Vec<Option<String>>, usize> =
             (0..configurations).map(|at| (values(at), at)).collect();
-        let place = |(at, point): (usize, Vec<f64>)| {
-            let values = parsed.axes.iter().map(|axis| Some(axis[at].value.value.to_string()));
-            (point, places.get(&Vec::from_iter(values)).copied())
+        let point = |at: usize| {
+            let values = || parsed.axes.iter().map(|axis| &axis[at].value.value);
+            let texts = Vec::from_iter(values().map(|value| Some(value.to_string())));
+            (values().map(number).collect(), places.get(&texts).copied())
         };
-        Some(Design { points: coordinates.into_iter().enumerate().map(place).collect(), paths })
+        Some(Design { points: (0..count).map(point).collect(), paths })
     }
 
     /// The number of its points, and of those that have no configuration.
@@ -214,18 +226,22 @@ impl Design {
         (self.points.len(), self.points.iter().filter(|(_, place)| place.is_none()).count())
     }
 
-    /// The settings whose importance is known, the most important first. `figure` gives the value of
-    /// a configuration.
+    /// The valid points that have no value of a `figure`, such as those whose runs have failed.
+    pub fn missing(&self, figure: impl Fn(usize) -> Option<f64>) -> usize {
+        let places = self.points.iter().filter_map(|(_, place)| *place);
+        places.filter(|place| !figure(*place).is_some_and(f64::is_finite)).count()
+    }
+
+    /// The settings with their importance, the most important first; none if it is not known. `figure`
+    /// gives the value of a configuration. Only blocks count whose points all have one.
     pub fn importance(&self, figure: impl Fn(usize) -> Option<f64>) -> Vec<(&str, Importance)> {
-        let of = |(_, place): &(Vec<f64>, Option<usize>)| {
-            figure((*place)?).filter(|value| value.is_finite())
-        };
-        let block = |points: &[(Vec<f64>, Option<usize>)]| {
+        let of = |(_, place): &Point| figure((*place)?).filter(|value| value.is_finite());
+        let block = |points: &[Point]| {
             let [first, mixed @ .., second] = points else { unreachable!("a block has two ends") };
-            let ends = [first, second].map(|end| (end.0.clone(), of(end)));
-            Block { ends, mixed: mixed.iter().map(of).collect() }
+            let ends = [(first.0.clone(), of(first)?), (second.0.clone(), of(second)?)];
+            Some(Block { ends, mixed: mixed.iter().map(of).collect::<Option<_>>()? })
         };
-        let blocks = Vec::from_iter(self.points.chunks(self.paths.len() + 2).map(block));
+        let blocks = Vec::from_iter(self.points.chunks(self.paths.len() + 2).filter_map(block));
 
         let known = self.paths.iter().enumerate();
         let known = known
@@ -244,13 +260,15 @@ mod tests {
         let points = sample.points(settings, seed).into_iter().enumerate();
         Design {
             paths: (0..settings).map(|at| at.to_string()).collect(),
-            points: points.map(|(at, point)| (point, Some(at))).collect(),
+            points: points
+                .map(|(at, point)| (point.into_iter().map(Some).collect(), Some(at)))
+                .collect(),
         }
     }
 
     /// Ishigami and Homma (1990), with a = 7 and b = 0.1.
-    fn ishigami(point: &[f64]) -> f64 {
-        let [x, y, z] = [0, 1, 2].map(|at| PI * (2.0 * point[at] - 1.0));
+    fn ishigami(point: &[Option<f64>]) -> f64 {
+        let [x, y, z] = [0, 1, 2].map(|at| PI * (2.0 * point[at].unwrap() - 1.0));
         libm::sin(x) * (1.0 + 0.1 * z * z * z * z) + 7.0 * libm::sin(y) * libm::sin(y)
     }
 

@@ -8,8 +8,9 @@ use polars::prelude::*;
 use super::file::STACK;
 use super::rows::{self, End};
 use super::summary::Summary;
-use super::{Campaign, Run};
+use super::{Campaign, Design, Run};
 use crate::expression::Value;
+use crate::sensitivity::{Importance, Share};
 use hms_evolve::proof::Estimate;
 
 /// File of the table with one row per run.
@@ -18,6 +19,8 @@ pub const RUNS: &str = "runs.parquet";
 pub const INCIDENTS: &str = "incidents.parquet";
 /// File of the table with one row per configuration and objective.
 pub const CONFIGURATIONS: &str = "configurations.parquet";
+/// File of the table of a sampled sweep, with one row per objective and setting.
+pub const EFFECTS: &str = "effects.parquet";
 
 /// A table with what its columns mean.
 pub(super) struct Described {
@@ -158,6 +161,48 @@ fn design(campaign: &Campaign, places: &[usize]) -> Vec<(Column, About)> {
         about("seed_text", "", "The same as text, for readers that round large numbers."),
     ));
     columns
+}
+
+/// One row per objective and setting of a sample, with nulls if its effects cannot be measured.
+pub(super) fn effects(campaign: &Campaign, design: &Design, summary: &Summary) -> Described {
+    let mut rows = Vec::new();
+    for Figure { name, .. } in &campaign.objectives {
+        let figure = |at| summary.mean(at, name);
+        let (found, missing) = (design.importance(figure), design.missing(figure));
+        for path in &design.paths {
+            let importance = found.iter().find(|(known, _)| known == path).map(|found| found.1);
+            rows.push((name.as_str(), path.as_str(), importance, design.counts().1 + missing));
+        }
+    }
+
+    let mut columns = Vec::new();
+    let mut add = |name: &str, unit: &str, help: &str, values: Column| {
+        columns.push((values.with_name(name.into()), about(name, unit, help)));
+    };
+    let objectives = StringChunked::from_iter(rows.iter().map(|row| Some(row.0)));
+    add("objective", "", "What is measured.", objectives.into_column());
+    let settings = StringChunked::from_iter(rows.iter().map(|row| Some(row.1)));
+    add("setting", "", "The path of the axis.", settings.into_column());
+
+    let numbers = |of: &dyn Fn(Importance) -> Option<f64>| {
+        Float64Chunked::from_iter(rows.iter().map(|row| of(row.2?))).into_column()
+    };
+    let first_order: fn(Importance) -> Share = |found| found.first_order;
+    for (name, help, share) in [
+        ("first_order", "The share of the variance that the setting explains alone.", first_order),
+        ("total", "The same with all its interactions.", |found| found.total),
+    ] {
+        add(name, "ratio", help, numbers(&|found| Some(share(found).estimate)));
+        let help = "An end of its 95 % interval.";
+        add(&format!("{name}_low"), "ratio", help, numbers(&|found| Some(share(found).low)));
+        add(&format!("{name}_high"), "ratio", help, numbers(&|found| Some(share(found).high)));
+    }
+    let help = "The rank correlation of its values with the objective; null for texts.";
+    add("direction", "", help, numbers(&|found| found.direction));
+    let missing = UInt64Chunked::from_iter(rows.iter().map(|row| Some(row.3 as u64)));
+    let help = "Points that are invalid, or have no value. Their blocks are left out.";
+    add("points_left_out", "count", help, missing.into_column());
+    Described::new(rows.len(), columns)
 }
 
 /// The results of one configuration in one objective.

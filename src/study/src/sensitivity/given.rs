@@ -201,7 +201,7 @@ pub(super) struct Classes {
 }
 
 /// Classes of about equally many, equal values together.
-pub(super) fn classes(values: &[Option<f64>], count: usize) -> Classes {
+fn classes(values: &[Option<f64>], count: usize) -> Classes {
     let present: Vec<f64> = values.iter().copied().flatten().collect();
     let total = present.len() as f64;
     let mut ranks = ranks(&present).into_iter();
@@ -237,7 +237,7 @@ fn means(classes: &Classes, values: &[f64]) -> Vec<(f64, f64)> {
 }
 
 /// Sum of squares that lies between the classes of a gene.
-pub(super) fn explained(classes: &Classes, values: &[f64]) -> f64 {
+fn explained(classes: &Classes, values: &[f64]) -> f64 {
     means(classes, values).into_iter().map(|(count, apart)| count * apart * apart).sum()
 }
 

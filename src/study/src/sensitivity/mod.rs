@@ -7,8 +7,9 @@ pub mod given;
 
 use serde::Serialize;
 
-use self::given::{centred, classes, direction, explained, squares};
+use self::given::{centred, direction, squares};
 use hms_evolve::proof::{CONFIDENCE, errors};
+use hms_machine::statistics::average;
 
 /// The fewest blocks whose intervals say anything.
 pub const BLOCKS_MIN: usize = 32;
@@ -17,13 +18,13 @@ const GROUPS: usize = 16;
 
 /// Two independent points, and for each setting the first point with the second's value of it
 /// (Saltelli et al., "Variance based sensitivity analysis of model output", Computer Physics
-/// Communications 181, 2010). A figure is `None` at a point that has none.
+/// Communications 181, 2010). All its points have a figure.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Block {
-    /// The coordinates of the two points, and their figures.
-    pub ends: [(Vec<f64>, Option<f64>); 2],
+    /// The values of the settings at the two points, and their figures. A text has no value.
+    pub ends: [(Vec<Option<f64>>, f64); 2],
     /// The figures of the mixed points.
-    pub mixed: Vec<Option<f64>>,
+    pub mixed: Vec<f64>,
 }
 
 /// A share of the variance with its 95 % interval.
@@ -44,52 +45,49 @@ pub struct Importance {
     pub first_order: Share,
     /// The share that would vanish if it were fixed, with all its interactions.
     pub total: Share,
-    /// The rank correlation of the setting with the figure.
-    pub direction: f64,
+    /// The rank correlation of the setting's values with the figure; `None` if they are texts.
+    pub direction: Option<f64>,
 }
 
-/// The importance of a setting; `None` if too few blocks have its figures, or nothing varies.
+/// The importance of a setting; `None` if there are too few blocks, or nothing varies.
 pub fn importance(blocks: &[Block], setting: usize) -> Option<Importance> {
-    let pairs = blocks.iter().filter(|block| block.ends[0].1.and(block.mixed[setting]).is_some());
-    if pairs.count() < BLOCKS_MIN {
+    if blocks.len() < BLOCKS_MIN {
         return None;
     }
 
-    let (values, figures) = independent(&Vec::from_iter(blocks), setting);
-    // Finer classes follow a curve better, and hold fewer points each.
-    let count = figures.len().isqrt();
+    let ends = blocks.iter().flat_map(|block| &block.ends);
+    let (values, figures): (Vec<_>, Vec<_>) =
+        ends.map(|(point, figure)| (point[setting], *figure)).unzip();
     Some(Importance {
-        first_order: jackknife(blocks, |blocks| first_order(blocks, setting, count))?,
+        first_order: jackknife(blocks, |blocks| first_order(blocks, setting))?,
         total: jackknife(blocks, |blocks| total(blocks, setting))?,
-        direction: direction(&values, &figures),
+        direction: values.iter().all(Option::is_some).then(|| direction(&values, &figures)),
     })
 }
 
-/// The values of a setting at the independent points that have a figure, and these figures.
-fn independent(blocks: &[&Block], setting: usize) -> (Vec<Option<f64>>, Vec<f64>) {
-    let ends = blocks.iter().flat_map(|block| &block.ends);
-    ends.filter_map(|(point, figure)| Some((Some(point[setting]), (*figure)?))).unzip()
+/// The figures at the independent points.
+fn independent<'a>(blocks: &'a [&Block]) -> impl Iterator<Item = f64> + 'a {
+    blocks.iter().flat_map(|block| &block.ends).map(|(_, figure)| *figure)
 }
 
-/// The share between so many classes of the setting, less what they explain by chance. Chance is
-/// what tells the first points of the blocks from the second: an even sample leaves less to it than
-/// a random one.
-fn first_order(blocks: &[&Block], setting: usize, count: usize) -> f64 {
-    let (values, figures) = independent(blocks, setting);
-    let (classes, figures) = (classes(&values, count), centred(&figures));
+fn variance(blocks: &[&Block]) -> f64 {
+    squares(&centred(&Vec::from_iter(independent(blocks)))) / (2 * blocks.len()) as f64
+}
 
-    let ends = blocks.iter().flat_map(|block| block.ends.iter().zip([1.0, -1.0]));
-    let signs = ends.filter_map(|((_, figure), sign)| figure.and(Some(sign)));
-    let opposed = Vec::from_iter(figures.iter().zip(signs).map(|(figure, sign)| sign * figure));
-    (explained(&classes, &figures) - explained(&classes, &opposed)) / squares(&figures)
+/// The estimator of Saltelli et al. (table 2b): how much the second point's figure goes with what its
+/// value of the setting does to the first. Centred figures make it independent of their level.
+fn first_order(blocks: &[&Block], setting: usize) -> f64 {
+    let mixed = blocks.iter().flat_map(|block| block.mixed.iter().copied());
+    let middle = average(independent(blocks).chain(mixed));
+    let product =
+        |block: &&Block| (block.ends[1].1 - middle) * (block.mixed[setting] - block.ends[0].1);
+    average(blocks.iter().map(product)) / variance(blocks)
 }
 
 /// Jansen's estimator (1999): half the mean square of what a change of the setting alone does.
 fn total(blocks: &[&Block], setting: usize) -> f64 {
-    let changes = blocks.iter().filter_map(|block| Some(block.ends[0].1? - block.mixed[setting]?));
-    let (changes, (_, figures)) = (Vec::from_iter(changes), independent(blocks, setting));
-    let variance = squares(&centred(&figures)) / figures.len() as f64;
-    squares(&changes) / (2.0 * changes.len() as f64 * variance)
+    let changes = Vec::from_iter(blocks.iter().map(|block| block.ends[0].1 - block.mixed[setting]));
+    squares(&changes) / (2.0 * changes.len() as f64 * variance(blocks))
 }
 
 /// A statistic of all blocks, with the interval from leaving out each group of them.

@@ -13,6 +13,8 @@ use crate::compare::Judgement;
 use crate::{Objective, SearchPlan};
 
 const LEVEL: f64 = 1.0 - CONFIDENCE;
+/// What the infinite violation of a failed trial counts as.
+const VIOLATION_MAX: f64 = 1e6;
 
 /// The result of a comparison of algorithms.
 #[derive(Clone, Debug, Serialize)]
@@ -48,6 +50,9 @@ pub struct Ranked {
     pub value: f64,
     /// Their [`Judgement::loss`], by repetition.
     pub losses: Vec<f64>,
+    /// By what they are ranked: the same, but an infeasible winner is behind every feasible one.
+    #[serde(skip)]
+    fitness: Vec<f64>,
     /// The mean trials of the generations that count. The one that crosses the budget does not, and a
     /// search ends sooner if it finds no new candidate.
     pub trials_used: u64,
@@ -68,8 +73,16 @@ impl Ranking {
         let repetitions = compared.repetitions as usize;
         let winners = Vec::from_iter(searches.iter().map(|search| search.after(compared.trials).1));
         let by_algorithm: Vec<&[Judgement]> = winners.chunks(repetitions).collect();
+
+        // The feasibility rules of Deb (2000): an infeasible winner is as bad as the worst of all, and
+        // worse by its violation.
+        let worst = winners.iter().map(|winner| winner.loss).fold(1.0, f64::max);
+        let fitness = |winner: &Judgement| match winner.feasible {
+            true => winner.loss,
+            false => worst + winner.violation.min(VIOLATION_MAX),
+        };
         let block =
-            |repetition: usize| by_algorithm.iter().map(|all| all[repetition].loss).collect();
+            |repetition: usize| by_algorithm.iter().map(|all| fitness(&all[repetition])).collect();
         let test = Friedman::of(&Vec::from_iter((0..repetitions).map(block)));
         let mut algorithms = Vec::new();
         for (position, winners) in by_algorithm.iter().enumerate() {
@@ -82,6 +95,7 @@ impl Ranking {
                 mean_rank: test.mean_ranks[position],
                 value: objective.value(sum / repetitions as f64),
                 losses: winners.iter().map(|winner| winner.loss).collect(),
+                fitness: winners.iter().map(fitness).collect(),
                 feasible: winners.iter().filter(|winner| winner.feasible).count(),
                 trials_used: trials / repetitions as u64,
                 p: None,
@@ -147,7 +161,8 @@ impl Ranking {
         let mut notes = vec![
             format!(
                 "All winners ran the same {} fresh seeds, on which the baseline has {}. A loss is a \
-                 share of that, and at least 1 unless the winner is feasible: it keeps all constraints.",
+                 share of that, and at least 1 unless the winner is feasible: it keeps all constraints. \
+                 One that does not ranks behind those that do.",
                 self.fresh_seeds,
                 self.objective.text(self.baseline)
             ),
@@ -172,7 +187,7 @@ fn test_pairs(algorithms: &[Ranked]) -> Vec<f64> {
     for (position, first) in algorithms.iter().enumerate() {
         for second in &algorithms[position + 1..] {
             let differences =
-                first.losses.iter().zip(&second.losses).map(|(first, second)| second - first);
+                first.fitness.iter().zip(&second.fitness).map(|(first, second)| second - first);
             p_values.push(wilcoxon(&Vec::from_iter(differences)));
         }
     }

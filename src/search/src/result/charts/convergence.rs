@@ -1,6 +1,7 @@
 //! The best candidate so far over the trials, and at its end the held-out result. Each is a percentage
 //! of the baseline on its own seeds, so that both have one scale.
 
+use hms_machine::format::compact;
 use hms_machine::sort::SharedSort;
 use hms_results::Columns;
 use hms_results::plots::{Chart, ChartCurve, CurveRole};
@@ -18,6 +19,8 @@ pub(super) const WINNER_UNTIL: f64 = 1.07;
 pub(super) const HELD_OUT_AT: f64 = 1.14;
 /// A winner that is worse than the last leader by a smaller share needs no remark.
 const SETBACK_MIN: f64 = 0.03;
+/// A reference is drawn if it is worse than the baseline by no more than this share.
+const ROOM_MIN: f64 = 0.25;
 
 /// Also returns whether the values are percentages, which needs a baseline above 0.
 pub(super) fn chart(
@@ -99,9 +102,15 @@ pub(super) fn chart(
         )?;
         Some(([trials[step], shown[step]], cause))
     };
-    let remarks = (1..values.len()).filter_map(setback).collect();
+    let mut remarks = Vec::from_iter((1..values.len()).filter_map(setback));
+    remarks.dedup_by(|later, earlier| later.1 == earlier.1);
 
     let mut curves = vec![best, baseline];
+    let far = take_far_worse(&mut references, &curves, objective);
+    let unit = if is_relative { " %" } else { "" };
+    let far = far
+        .iter()
+        .map(|(name, value)| format!(". Off the scale: {name}, at {}{unit}", compact(*value)));
     curves.extend(references);
     let factor = held_out_base.map_or(1.0, factor);
     curves.extend(held_out_dots(objective, &held_out, is_relative, [HELD_OUT_AT * last, factor]));
@@ -112,7 +121,7 @@ pub(super) fn chart(
             generations.seeds(),
             held_out.with("stack", BASELINE).seeds(),
             has_winner,
-        ),
+        ) + &String::from_iter(far),
         across: "trials".to_owned(),
         up: if is_relative { relative_name(objective) } else { axis_name(objective) },
         curves,
@@ -120,6 +129,32 @@ pub(super) fn chart(
         ..Chart::default()
     };
     (chart, is_relative)
+}
+
+/// Takes the references away that would flatten the curves of the search, and returns the name and the
+/// last value of each. These are further behind the curves than those are high.
+fn take_far_worse(
+    references: &mut Vec<ChartCurve>,
+    curves: &[ChartCurve],
+    objective: &Objective,
+) -> Vec<(String, f64)> {
+    let losses = |curve: &ChartCurve| {
+        let values = curve.points.iter().map(|[_, value]| worse_is_up(objective) * value);
+        Vec::from_iter(values.filter(|loss| loss.is_finite()))
+    };
+    let own = Vec::from_iter(curves.iter().flat_map(losses));
+    let [best, worst] =
+        [f64::min, f64::max].map(|end| own.iter().copied().reduce(end).unwrap_or(0.0));
+    let edge = worst + (worst - best).max(ROOM_MIN * worst.abs());
+
+    let is_far = |curve: &mut ChartCurve| losses(curve).into_iter().reduce(f64::min) > Some(edge);
+    let far = references.extract_if(.., is_far);
+    far.filter_map(|curve| Some((curve.name, curve.points.last()?[1]))).collect()
+}
+
+/// 1 if a loss rises with its value, and −1 if more is better.
+fn worse_is_up(objective: &Objective) -> f64 {
+    (objective.value(2.0) - objective.value(1.0)).signum()
 }
 
 pub(super) fn relative_name(objective: &Objective) -> String {
@@ -133,9 +168,7 @@ fn why_it_falls(
     [before, after]: [f64; 2],
     is_winner: bool,
 ) -> Option<String> {
-    // A loss rises with its value, unless more is better.
-    let sign = (objective.value(2.0) - objective.value(1.0)).signum();
-    if sign * (after - before) <= 0.0 {
+    if worse_is_up(objective) * (after - before) <= 0.0 {
         return None;
     }
 

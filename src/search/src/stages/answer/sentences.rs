@@ -7,11 +7,16 @@ use hms_study::units::{percent, signed_change};
 use super::family::Family;
 use crate::goals::limits::Constraint;
 use crate::goals::objective::Objective;
+use crate::plan::criteria::Compliance;
 use crate::stages::verdict::{Comparison, Confirmation, Finding, Outcome};
 
 const WRITES: &str = "Writes executed twice";
 /// What to do if nothing is confirmed, and no other remedy is known.
 pub(crate) const KEEP: &str = "Keep your settings.";
+
+/// The same if no candidate is feasible.
+const RELAX: &str =
+    "Nothing is recommended: add genes, widen their ranges, or relax the constraint.";
 
 /// The least share of a gain that is named if it consists of fallback responses, and the share
 /// from which that is all of it.
@@ -46,8 +51,11 @@ impl Confirmation {
     }
 
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let missed =
-            |text| format!("The winner violates a constraint on the held-out seeds: {text}.");
+        let who = match self.finding {
+            Finding::NothingFound => "Your settings violate",
+            _ => "The winner violates",
+        };
+        let missed = |text| format!("{who} a constraint on the held-out seeds: {text}.");
         let mut warnings = Vec::from_iter(self.setbacks.iter().map(Setback::warning));
         warnings.extend(self.missed.iter().map(missed));
         for comparison in &self.comparisons {
@@ -161,6 +169,25 @@ impl Confirmation {
             None => format!("on {seeds}, which the search never used"),
         };
         let reason = match self.finding {
+            Finding::Confirmed | Finding::ConfirmedWithWarnings
+                if self.compliance == Compliance::Repaired =>
+            {
+                return format!(
+                    "Your settings miss a constraint, and the changes mend that. This is confirmed \
+                     {confirmed}."
+                );
+            }
+            Finding::Infeasible => {
+                return format!(
+                    "Infeasible: the best of {tried} candidates misses a constraint on {seeds}. {RELAX}"
+                );
+            }
+            Finding::NothingFound if self.compliance == Compliance::Missed => {
+                return format!(
+                    "Infeasible: none of {tried} candidates comes nearer to the constraints than your \
+                     settings. {RELAX}"
+                );
+            }
             Finding::Confirmed => return format!("The gain is confirmed {confirmed}."),
             Finding::ConfirmedWithWarnings => {
                 return format!(

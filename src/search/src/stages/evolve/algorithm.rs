@@ -19,6 +19,7 @@ use hms_machine::Seed;
 use super::variation::{Selector, Tradition, Variation};
 use crate::campaign::file::AlgorithmName;
 use crate::campaign::operators::{Operators, Selection};
+use crate::campaign::variant::ISLAND_MIN;
 
 /// A genetic algorithm with a rule of survival.
 type Genetic<Rule> = Box<Evolution<Record, Variation, Selector, Rule>>;
@@ -128,6 +129,8 @@ pub(crate) struct Learned {
     /// For each island, the highest score in the first objective that a member was told.
     pub(crate) islands: Vec<Option<f64>>,
     pub(crate) migrations: u64,
+    /// How often CMA-ES has started again; `None` without it.
+    pub(crate) restarts: Option<u64>,
 }
 
 impl Member {
@@ -142,6 +145,12 @@ impl Member {
             Member::Crowding(inner) => inner.variation(),
             Member::Real(_) => return None,
         })
+    }
+
+    fn restarts(&self) -> Option<u64> {
+        let Member::Real(real) = self else { return None };
+        let RealAlgorithm::CovarianceAdaptation(cloud) = real.as_ref() else { return None };
+        Some(cloud.restarts())
     }
 
     fn best_score(&self) -> Option<f64> {
@@ -163,6 +172,8 @@ impl SearchAlgorithm {
                 all.islands().iter().collect()
             }
         };
+        learned.restarts =
+            members.iter().filter_map(|member| member.restarts()).reduce(|sum, more| sum + more);
         let mut adaptive = Vec::from_iter(members.into_iter().filter_map(Member::variation));
         adaptive.retain(|variation| !variation.rates().is_empty());
         for (at, name) in adaptive.first().iter().flat_map(|first| &first.names).enumerate() {
@@ -178,6 +189,8 @@ pub(crate) struct Design<'a> {
     pub(crate) record: &'a Record,
     pub(crate) algorithm: AlgorithmName,
     pub(crate) operators: Operators,
+    /// Whether it has the operators and the pace of its paper.
+    pub(crate) as_published: bool,
     pub(crate) objectives: usize,
     pub(crate) population: usize,
     /// Evaluations planned.
@@ -201,7 +214,7 @@ pub(crate) fn design(design: &Design<'_>) -> SearchAlgorithm {
             design.seed,
         ));
     };
-    let each = design.population.div_ceil(count).max(4);
+    let each = design.population.div_ceil(count).max(ISLAND_MIN);
     let island = |index: usize| {
         member(design, design.algorithm, each, design.seed.derive("island", index as u64))
     };
@@ -238,6 +251,11 @@ fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed
     let pacing = Pacing::Steady { outstanding_max: design.window };
     let settings = Settings { pacing, ..standard::generational(population, objectives) };
     let real = |algorithm| Member::Real(Box::new(algorithm));
+    let as_published = design.as_published;
+    let settings = match as_published {
+        true => Settings { brood: population, pacing: Pacing::Generational, ..settings },
+        false => settings,
+    };
     let single = Settings { brood: 1, ..settings };
     let parts = |tradition| Parts {
         space: design.record.clone(),
@@ -245,16 +263,21 @@ fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed
         selector: Selector(design.operators.selection, Tournament { size: 2 }),
         seed,
     };
-    let (usual, classic) = (parts(Tradition::Adaptive), parts(Tradition::Classic));
+    let usual = parts(if as_published { Tradition::Classic } else { Tradition::Adaptive });
+    let classic = parts(Tradition::Classic);
     match algorithm {
-        AlgorithmName::Default if objectives > 2 => directions(usual, settings),
-        AlgorithmName::NsgaThree => directions(usual, settings),
+        AlgorithmName::Default if objectives > 2 => directions(usual, settings, as_published),
+        AlgorithmName::NsgaThree => directions(usual, settings, as_published),
         // A member of a portfolio is never one itself.
         AlgorithmName::Guided
         | AlgorithmName::Default
         | AlgorithmName::NsgaTwo
         | AlgorithmName::Portfolio => {
-            Member::Fronts(usual.with(HypervolumeFronts::default(), settings))
+            let survival = match as_published {
+                true => HypervolumeFronts::by_crowding_distance(),
+                false => HypervolumeFronts::default(),
+            };
+            Member::Fronts(usual.with(survival, settings))
         }
         AlgorithmName::Generational => {
             // A brood replaces the whole population except the best.
@@ -279,7 +302,10 @@ fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed
         AlgorithmName::SpeaTwo => Member::Strength(classic.with(Strength, settings)),
         AlgorithmName::StrategyPlus => real(strategy(space, population, true, seed)),
         AlgorithmName::StrategyComma => real(strategy(space, population, false, seed)),
-        AlgorithmName::MoeaD => real(decomposition(space, population, objectives, seed)),
+        AlgorithmName::MoeaD => {
+            let plain = decomposition(space, population, objectives, seed);
+            real(RealAlgorithm::Decomposition(if as_published { plain } else { plain.spanned() }))
+        }
         AlgorithmName::Coordinates => {
             real(RealAlgorithm::CoordinateSearch(CoordinateSearch::new(space, seed)))
         }
@@ -292,11 +318,12 @@ fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed
             design.evaluations,
             seed,
         ))),
-        AlgorithmName::Cma => real(RealAlgorithm::CovarianceAdaptation(CovarianceAdaptation::new(
-            space,
-            Restarts::Alternating,
-            seed,
-        ))),
+        AlgorithmName::Cma => {
+            let restarts = if as_published { Restarts::Never } else { Restarts::Alternating };
+            let cloud =
+                CovarianceAdaptation::new(space, restarts, seed).with_population(population);
+            real(RealAlgorithm::CovarianceAdaptation(cloud))
+        }
         AlgorithmName::Random => real(RealAlgorithm::RandomSearch(RandomSearch::new(
             space, population, objectives, seed,
         ))),
@@ -321,9 +348,10 @@ impl Parts {
     }
 }
 
-fn directions(parts: Parts, settings: Settings) -> Member {
+fn directions(parts: Parts, settings: Settings, as_published: bool) -> Member {
     let directions = ReferenceDirections::new(spread(settings.objectives, settings.population));
-    let selector = Selector(parts.selector.0, standard::LONELIEST);
+    let selection = parts.selector.0.or(as_published.then_some(Selection::Uniform));
+    let selector = Selector(selection, standard::LONELIEST);
     Member::Directions(Parts { selector, ..parts }.with(directions, settings))
 }
 
@@ -343,7 +371,7 @@ fn decomposition(
     population: usize,
     objectives: usize,
     seed: Seed,
-) -> RealAlgorithm<Record> {
+) -> Decomposition<Record> {
     let weights = spread(objectives, population);
     // As in the portfolio of the engine: the rules that the papers recommend for two objectives and
     // for more.
@@ -353,9 +381,7 @@ fn decomposition(
         Scalarization::BoundaryIntersection { penalty: 5.0 }
     };
     let mutants = weights.len().min(20);
-    RealAlgorithm::Decomposition(
-        Decomposition::new(space, weights, mutants, scalarization, seed).spanned(),
-    )
+    Decomposition::new(space, weights, mutants, scalarization, seed)
 }
 
 /// The name of the operator that made a candidate; for a portfolio or islands with the number of

@@ -61,9 +61,11 @@ pub(crate) struct Step {
     pub(crate) preset: Option<(String, Vec<f64>)>,
     /// The leader under equal weights.
     pub(crate) leader: Changes,
+    /// The leaders under all weights.
+    pub(crate) leaders: Vec<Changes>,
     /// The gain of the best member on all search seeds so far.
     pub(crate) gain: f64,
-    /// The population, and the leaders under all weights.
+    /// The population, these leaders, and the front of an algorithm for vectors.
     pub(crate) members: Vec<Member>,
     /// The highest loss of a leader, as a share of the baseline's.
     pub(super) loss: f64,
@@ -142,6 +144,7 @@ impl Search<'_> {
             baseline: trials.mean(BASELINE, batch).unwrap_or_default().all_losses(),
             preset: self.preset.clone(),
             leader: self.trade_offs[0].leader.clone(),
+            leaders: self.leaders().cloned().collect(),
             gain: self.population[0].gain,
             members,
             loss: figures.iter().map(|of_leader| self.scoring.loss(of_leader)).fold(0.0, f64::max),
@@ -157,10 +160,17 @@ impl Search<'_> {
         self.trade_offs.iter().map(|trade_off| &trade_off.leader)
     }
 
-    /// The population and all leaders, each once.
+    /// See [`Step::members`]. Each comes once.
     fn members(&self, trials: &Trials<'_>) -> Vec<Member> {
+        let mut of_algorithm = match &self.strategy {
+            Strategy::Dense(dense) if self.is_as_published() => dense.members(),
+            _ => self.unbeaten.iter().map(|(changes, _)| changes.clone()).collect(),
+        };
+        let seeds = self.member_seeds();
+        of_algorithm.retain(|changes| trials.seeds_run(changes, seeds).len() == seeds.len());
+
         let population = self.population.iter().map(|member| &member.changes);
-        BTreeSet::from_iter(population.chain(self.leaders()))
+        BTreeSet::from_iter(population.chain(self.leaders()).chain(&of_algorithm))
             .into_iter()
             .map(|changes| Member {
                 changes: changes.clone(),
@@ -193,6 +203,10 @@ impl Search<'_> {
 
         // Many candidates have run the same seeds, and share their baseline and leader.
         let mut evaluations = BTreeMap::new();
+        let mut last_steps = BTreeMap::new();
+        for (at, step) in self.steps.iter().enumerate() {
+            last_steps.extend(step.members.iter().map(|member| (&member.changes, at)));
+        }
         for tried in &self.history {
             let (seeds, figures) = trials.overall(&tried.changes);
             let seeds_run = trials.seeds_run(&tried.changes, self.seeds);
@@ -206,12 +220,13 @@ impl Search<'_> {
             let shared = (trials.seeds_run(&tried.changes, shared_seeds) == shared_seeds)
                 .then(|| trials.mean(&tried.changes, (Condition::Scenario, shared_seeds)).ok())
                 .flatten();
-            let fate = self.fate(trials, &tried.changes, seeds);
+            let last_step = last_steps.get(&tried.changes).copied();
+            let fate = self.fate(trials, &tried.changes, seeds, last_step);
 
             // Generations and positions count from the start of the first phase.
             let generation_of =
                 |step: usize| earlier_steps.max(earlier_steps.saturating_sub(1) + step);
-            let kept_until = self.last_step_with(&tried.changes).map(generation_of);
+            let kept_until = last_step.map(generation_of);
             let tried = Tried {
                 generation: generation_of(tried.generation),
                 parents: tried.parents.map(|parent| Some(parent? + earlier_candidates as u64)),

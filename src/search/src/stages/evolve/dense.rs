@@ -62,16 +62,32 @@ fn wanted(axes: &[Axis], vector: &[f64]) -> Changes {
     coordinates.filter_map(|(gene, (axis, at))| Some((gene, axis.value_at(*at)?))).collect()
 }
 
+/// The first vectors. They draw one gene, two, four and so on up to all, and then one again. So some stay
+/// close to a good baseline, and others get far from a bad one.
+fn founders(axes: &[Axis], size: usize, rng: &mut Rng) -> Vec<Vec<f64>> {
+    let doublings = axes.len().next_power_of_two().ilog2();
+    let founder = |count: usize| {
+        let mut genes: Vec<usize> = (0..axes.len()).collect();
+        rng.shuffle(&mut genes);
+
+        let mut vector: Vec<f64> = axes.iter().map(Axis::unchanged).collect();
+        for gene in genes.into_iter().take(count) {
+            vector[gene] = rng.uniform();
+        }
+        vector
+    };
+    (0..=doublings).map(|exponent| 1 << exponent).cycle().take(size).map(founder).collect()
+}
+
 /// One of the engine's algorithms for vectors.
 pub(super) struct Dense<'a> {
     pub(super) algorithm: SearchAlgorithm,
     space: &'a Space,
     axes: Vec<Axis>,
-    rng: Rng,
 }
 
 impl<'a> Dense<'a> {
-    pub(super) fn new(plan: &'a SearchPlan, objectives: usize, rng: Rng) -> Self {
+    pub(super) fn new(plan: &'a SearchPlan, objectives: usize, mut rng: Rng) -> Self {
         let axes: Vec<Axis> = plan.genes().iter().map(Axis::of).collect();
         let genes = axes.iter().enumerate().map(|(position, axis)| genome::Gene {
             name: format!("x{position}"),
@@ -82,50 +98,32 @@ impl<'a> Dense<'a> {
         let record = Record::new(genes.collect()).expect("every gene has a value");
 
         let settings = &plan.settings;
-        let algorithm = design(&Design {
+        let trials_per_candidate = match settings.as_published {
+            true => (plan.seeds.members * plan.scenarios().len()) as u64,
+            false => TRIALS_PER_CANDIDATE,
+        };
+        let mut algorithm = design(&Design {
             record: &record,
             algorithm: settings.algorithm,
             operators: settings.operators,
+            as_published: settings.as_published,
             objectives,
             population: settings.population,
-            evaluations: plan.search_trials.div_ceil(TRIALS_PER_CANDIDATE),
+            evaluations: plan.search_trials.div_ceil(trials_per_candidate),
             window: settings.window,
             islands: settings.islands,
             seed: plan.seed.derive("evolve/algorithm", 0),
         });
 
-        let mut dense = Dense { algorithm, space: &plan.space, axes, rng };
-        dense.restart(settings.population);
-        dense
-    }
-
-    /// Starts from new founders, and from the best vector so far if there is one.
-    pub(super) fn restart(&mut self, size: usize) {
-        let population = self.algorithm.population();
-        let best = population.best().map(|row| population.genomes[row].clone());
-
-        // The founders draw one gene, two, four and so on up to all, and then one again. So some
-        // stay close to a good baseline, and others get far from a bad one.
-        let doublings = self.axes.len().next_power_of_two().ilog2();
-        let counts = (0..=doublings).map(|exponent| 1 << exponent).cycle();
-        let mut starts: Vec<_> =
-            counts.take(size - best.iter().len()).map(|count| self.founder(count)).collect();
-
-        // The best comes last: an algorithm that takes only one start has nothing left to find there.
-        starts.extend(best);
-        self.algorithm.restart(&starts);
-    }
-
-    /// The baseline's vector with random values for so many genes.
-    fn founder(&mut self, count: usize) -> Vec<f64> {
-        let mut genes: Vec<usize> = (0..self.axes.len()).collect();
-        self.rng.shuffle(&mut genes);
-
-        let mut vector: Vec<f64> = self.axes.iter().map(Axis::unchanged).collect();
-        for gene in genes.into_iter().take(count) {
-            vector[gene] = self.rng.uniform();
+        if !settings.as_published {
+            algorithm.restart(&founders(&axes, settings.population, &mut rng));
         }
-        vector
+        Dense { algorithm, space: &plan.space, axes }
+    }
+
+    /// How many candidates there are at most, with the baseline.
+    pub(super) fn candidates(&self) -> usize {
+        self.axes.iter().fold(1, |product, axis| product.saturating_mul(axis.levels))
     }
 
     /// The next candidate with its id, its origin and the name of its operator.
@@ -144,9 +142,9 @@ impl<'a> Dense<'a> {
         population.genomes.iter().map(|vector| wanted(&self.axes, vector)).collect()
     }
 
-    /// Reports the losses of a candidate, which the history has at this position.
-    pub(super) fn tell(&mut self, id: u64, position: usize, losses: &[f64]) {
+    /// Reports the result of a candidate, which the history has at this position.
+    pub(super) fn tell(&mut self, id: u64, position: usize, measured: Measured<'_>) {
         self.algorithm.known_as(id, position as u64);
-        self.algorithm.tell(id, Measured::feasible(losses));
+        self.algorithm.tell(id, measured);
     }
 }

@@ -8,23 +8,17 @@ use crate::rating::fate::{BrokenLimit, Fate};
 use crate::rating::trials::Trials;
 
 impl Search<'_> {
-    /// The last step after which a candidate was in the population.
-    pub(super) fn last_step_with(&self, changes: &Changes) -> Option<usize> {
-        self.steps
-            .iter()
-            .rposition(|step| step.members.iter().any(|member| member.changes == *changes))
-    }
-
-    /// The fate of a candidate that has run `seeds` seeds, and that fate in words with its cause.
+    /// The fate of a candidate that has run `seeds` seeds, and that fate in words with its cause. It
+    /// was in the population until a `last_step`.
     pub(super) fn fate(
         &self,
         trials: &Trials<'_>,
         changes: &Changes,
         seeds: u64,
+        last_step: Option<usize>,
     ) -> (Fate, String) {
         // The order matters: a former member that has failed a hazard or a limit gets that cause,
         // and does not count as merely replaced.
-        let last_step = self.last_step_with(changes);
         let is_stopped = seeds < self.member_seeds().len() as u64;
         let exceeded = self.exceeded.get(changes);
 

@@ -4,7 +4,8 @@
 //! are, `blame` which of them might cure the leader's failures, and `donors` what it can cross the
 //! leader with. A child that gains but is not feasible goes to `repair`. All members of the
 //! population have run the same cases, and a generation without a new leader adds some. In the end,
-//! `polish` tries the single `steps` from the leader.
+//! `polish` tries the single `steps` from the leader. An algorithm that runs as `published` has none
+//! of all that.
 //!
 //! The constants of these modules are chosen by hand, unless one says otherwise. Run `hms bench
 //! search` before and after you change one; `docs/search-benchmark.md` has the figures to beat.
@@ -18,6 +19,7 @@ mod fate;
 mod offspring;
 pub(crate) mod polish;
 mod presets;
+mod published;
 pub(crate) mod race;
 mod remedies;
 pub(crate) mod repair;
@@ -36,7 +38,7 @@ use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
 use hms_scenario::model::EpisodeKind;
 use hms_study::outcomes::Stopped;
-use offspring::Strategy;
+use offspring::{Strategy, VECTORS_MAX};
 use trade_offs::TradeOff;
 
 use self::blame::Blame;
@@ -122,6 +124,9 @@ pub(crate) struct Search<'a> {
     trade_offs: Vec<TradeOff>,
     /// The position of the sum whose weights `scoring` has now.
     trade_off: usize,
+    /// With several objectives, the children of an algorithm for vectors that no other has dominated on
+    /// the first seeds, with their losses there.
+    unbeaten: Vec<(Changes, Vec<f64>)>,
     /// Candidates that the next generation tries before any others.
     queued: Vec<Changes>,
     /// The best feasible candidates on the same seeds, in their order. The baseline is feasible.
@@ -196,6 +201,7 @@ impl<'a> Search<'a> {
             pending: Vec::new(),
             trade_offs: trade_offs::all(objectives),
             trade_off: 0,
+            unbeaten: Vec::new(),
             queued: with_parts(&plan.space, &plan.start),
             population: vec![Rated::BASELINE],
             history: Vec::new(),
@@ -207,7 +213,9 @@ impl<'a> Search<'a> {
 
         search.remember(Changes::new(), [None, None], "baseline");
         search.share_population();
-        search.start_from_presets(trials)?;
+        if plan.method.starts_from_presets {
+            search.start_from_presets(trials)?;
+        }
         search.record_step(trials);
         Ok(search)
     }
@@ -357,11 +365,16 @@ impl<'a> Search<'a> {
             Patience::Trials => self.has_converged(2 * used < *search_trials),
         };
 
+        let is_spent = match self.is_as_published() {
+            true => self.room(trials) == 0,
+            false => settings.trials.is_some_and(|most| used >= most),
+        };
+
         let ends = [
             (self.has_met_target(trials)?, SearchEnd::Target),
             (!self.has_generations_left(), SearchEnd::Generations),
             (has_converged, SearchEnd::Converged),
-            (settings.trials.is_some_and(|most| used >= most), SearchEnd::Trials),
+            (is_spent, SearchEnd::Trials),
         ];
         Ok(ends.into_iter().find_map(|(holds, end)| holds.then_some(end)))
     }
@@ -387,10 +400,16 @@ impl<'a> Search<'a> {
         Ok(true)
     }
 
-    /// Whether the last generation has found no trial that was not run before.
+    /// Whether every candidate has been tried, or the last generations have found no trial that was not
+    /// run before.
     pub(crate) fn is_exhausted(&self) -> bool {
-        // Each objective gets a turn first.
-        let before = self.steps.iter().nth_back(self.scoring.weights.len());
+        if matches!(&self.strategy, Strategy::Dense(dense) if self.history.len() >= dense.candidates())
+        {
+            return true;
+        }
+        // Each objective gets a turn first. As published, known candidates are not drawn again.
+        let turns = if self.is_as_published() { VECTORS_MAX } else { self.scoring.weights.len() };
+        let before = self.steps.iter().nth_back(turns);
         before.zip(self.steps.last()).is_some_and(|(before, last)| before.trials == last.trials)
     }
 
@@ -407,36 +426,13 @@ impl<'a> Search<'a> {
         self.is_exhausted() || (may_end && last.trials >= self.last_progress + patience)
     }
 
-    /// Makes offspring, races them, and updates the population.
+    /// Makes offspring, rates them, and updates the population.
     pub(crate) fn run_generation(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
         let leader = self.leader().clone();
-        self.update_blame(trials);
-
-        // The genetic algorithm waits for the result of each crossover before it makes the next.
-        let generation = self.strategy.generation();
-        let mut children_left = self.plan.settings.population;
-        loop {
-            let first_new = self.history.len();
-            let offspring = self.ask_with_restarts(trials, children_left);
-            self.race_and_repair(trials, &offspring, race::NO_GROWTH)?;
-
-            // The population comes first, since the last result triggers the next crossover.
-            self.share_population();
-            for (id, changes) in std::mem::take(&mut self.pending) {
-                self.tell(trials, id, &changes);
-            }
-            self.saved += self.trials_skipped(trials, first_new);
-
-            children_left = children_left.saturating_sub(offspring.len());
-            let is_complete = match self.strategy {
-                Strategy::Genetic(_) => self.strategy.generation() != generation,
-                Strategy::Dense(_) => {
-                    children_left == 0 || offspring.is_empty() || self.plan.method.restarts == 0
-                }
-            };
-            if is_complete {
-                break;
-            }
+        if self.is_as_published() {
+            self.breed_as_published(trials)?;
+        } else {
+            self.breed(trials)?;
         }
 
         let has_new_leader = *self.leader() != leader;
@@ -453,6 +449,36 @@ impl<'a> Search<'a> {
         Ok(())
     }
 
+    /// Races the children of a generation.
+    fn breed(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
+        self.update_blame(trials);
+
+        // The genetic algorithm waits for the result of each crossover before it makes the next.
+        let generation = self.strategy.generation();
+        let mut children_left = self.plan.settings.population;
+        loop {
+            let first_new = self.history.len();
+            let offspring = self.ask(trials, children_left);
+            self.race_and_repair(trials, &offspring, race::NO_GROWTH)?;
+
+            // The population comes first, since the last result triggers the next crossover.
+            self.share_population();
+            for (id, changes) in std::mem::take(&mut self.pending) {
+                self.tell(trials, id, &changes);
+            }
+            self.saved += self.trials_skipped(trials, first_new);
+
+            children_left = children_left.saturating_sub(offspring.len());
+            let is_complete = match self.strategy {
+                Strategy::Genetic(_) => self.strategy.generation() != generation,
+                Strategy::Dense(_) => children_left == 0 || offspring.is_empty(),
+            };
+            if is_complete {
+                return Ok(());
+            }
+        }
+    }
+
     /// Records a generation that was stopped, unless nothing has happened in it.
     pub(crate) fn close_generation(&mut self, trials: &Trials<'_>) {
         if self.steps.last().is_none_or(|last| {
@@ -462,21 +488,6 @@ impl<'a> Search<'a> {
         }) {
             self.record_step(trials);
         }
-    }
-
-    /// Asks for `count` children, and restarts an algorithm for vectors that has no new one.
-    fn ask_with_restarts(&mut self, trials: &Trials<'_>, count: usize) -> Vec<Changes> {
-        let mut offspring = self.ask(trials, count);
-        // A small population soon collapses into vectors that all stand for known candidates.
-        for _ in 0..self.plan.method.restarts {
-            if let Strategy::Dense(dense) = &mut self.strategy
-                && offspring.is_empty()
-            {
-                dense.restart(self.plan.settings.population);
-                offspring = self.ask(trials, count);
-            }
-        }
-        offspring
     }
 
     /// The trials that the race has saved on the candidates from a position of the history on.

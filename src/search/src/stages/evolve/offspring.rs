@@ -13,7 +13,7 @@ use crate::plan::conditions::Condition;
 use crate::rating::trials::{BASELINE, Trials};
 
 /// Vectors that are decoded for one new candidate at most. Many stand for known ones.
-const VECTORS_MAX: usize = 50;
+pub(super) const VECTORS_MAX: usize = 50;
 
 /// The algorithm of a search.
 pub(super) enum Strategy<'a> {
@@ -26,6 +26,13 @@ impl<'a> Strategy<'a> {
         match self {
             Strategy::Genetic(genetic) => Some(genetic),
             Strategy::Dense(_) => None,
+        }
+    }
+
+    pub(super) fn dense(&mut self) -> Option<&mut Dense<'a>> {
+        match self {
+            Strategy::Genetic(_) => None,
+            Strategy::Dense(dense) => Some(dense),
         }
     }
 
@@ -106,7 +113,8 @@ impl Search<'_> {
 
         for _ in 0..VECTORS_MAX * count {
             let Strategy::Dense(dense) = &mut self.strategy else { break };
-            let asked = if self.history.len() < first + count { dense.ask() } else { None };
+            let is_wanted = self.history.len() < dense.candidates().min(first + count);
+            let asked = if is_wanted { dense.ask() } else { None };
             let Some((id, changes, origin, operator)) = asked else { break };
             if self.positions.get(&changes).is_some_and(|known| *known < first) {
                 self.tell(trials, id, &changes);
@@ -149,7 +157,8 @@ impl Search<'_> {
         let failed = || vec![f64::NAN; self.scoring.weights.len()];
         let losses = self.estimate(trials, changes).unwrap_or_else(failed);
         if let Strategy::Dense(dense) = &mut self.strategy {
-            dense.tell(id, self.positions.get(changes).copied().unwrap_or(0), &losses);
+            let position = self.positions.get(changes).copied().unwrap_or(0);
+            dense.tell(id, position, Measured::feasible(&losses));
         }
     }
 

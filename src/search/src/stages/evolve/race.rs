@@ -22,13 +22,14 @@ use super::blame::Blame;
 use super::offspring::Strategy;
 use crate::campaign::settings::StoppingRule;
 use crate::genes::space::Changes;
-use crate::goals::figures::standard_error;
+use crate::goals::figures::{Figures, standard_error};
 use crate::plan::conditions::Condition;
 use crate::plan::method::Part;
 use crate::plan::seeds::Sample;
 use crate::rating::scoring::{REMEDY_PRICE, Scoring};
 use crate::rating::trials::{BASELINE, Trials};
 use crate::rating::{Rated, rank, rate_one};
+use crate::stages::front::covers;
 
 /// The factor by which the cases grow from the first round to the second.
 pub(crate) const CASES_GROWTH: usize = 3;
@@ -195,6 +196,9 @@ impl<'a> Search<'a> {
             _ if self.has_tail() => return Ok(children.to_vec()),
             StoppingRule::Never => return Ok(children.to_vec()),
             StoppingRule::Test(error) => return self.race_by_t_test(trials, children, error),
+            StoppingRule::Halving if self.seeks_front() && origin.is_none() => {
+                return self.race_by_dominance(trials, children);
+            }
             StoppingRule::Halving => {}
         }
 
@@ -227,6 +231,48 @@ impl<'a> Search<'a> {
         let is_genetic = matches!(self.strategy, Strategy::Genetic(_));
         second_round.retain(|entrant| seen.insert(entrant.remedies.clone()) || !is_genetic);
         Ok(second_round.into_iter().take(places[1]).map(|entrant| entrant.child).collect())
+    }
+
+    /// Whether the algorithm keeps a front of its own, which a weighted sum would cut down to its ends.
+    fn seeks_front(&self) -> bool {
+        self.scoring.weights.len() > 1 && matches!(self.strategy, Strategy::Dense(_))
+    }
+
+    /// The children that no feasible candidate dominates or equals on the first seeds. The miss of the
+    /// user's constraints counts as a further objective.
+    fn race_by_dominance(
+        &mut self,
+        trials: &mut Trials<'_>,
+        children: &[Changes],
+    ) -> Result<Vec<Changes>, Stopped> {
+        let count = self.active.min(self.plan.settings.first_seeds() as usize);
+        let batch = (Condition::Scenario, &self.seeds[..count]);
+        trials.run(children, &[batch])?;
+        let baseline = trials.mean(BASELINE, batch).expect("no trial of the baseline has failed");
+        let losses_of = |figures: &Figures| {
+            let miss = self.scoring.criteria.misses(&baseline, figures).iter().sum();
+            [figures.all_losses(), vec![miss]].concat()
+        };
+
+        let mut unbeaten = std::mem::take(&mut self.unbeaten);
+        unbeaten.retain(|(changes, _)| !self.exceeded.contains_key(changes));
+        let mut survivors = Vec::new();
+        for child in children {
+            let Ok(figures) = trials.mean(child, batch) else { continue };
+            let losses = losses_of(&figures);
+            if covers(&losses_of(&baseline), &losses)
+                || unbeaten.iter().any(|(_, other)| covers(other, &losses))
+            {
+                continue;
+            }
+            survivors.push(child.clone());
+            if trials.known_violation(child, batch) == 0.0 {
+                unbeaten.retain(|(_, other)| !covers(&losses, other));
+                unbeaten.push((child.clone(), losses));
+            }
+        }
+        self.unbeaten = unbeaten;
+        Ok(survivors)
     }
 
     /// Gives each child the order of its cases. Its rival has a result in all of them.
@@ -426,6 +472,12 @@ impl<'a> Search<'a> {
         let looks = std::iter::successors(Some(first), |count| Some(2 * count));
         let looks: Vec<usize> = looks.take_while(|count| *count < self.active).collect();
 
+        // For a front, a child has to be worse in every objective.
+        let scorings = match self.seeks_front() {
+            true => (0..self.scoring.weights.len()).map(|at| self.scoring.only(at)).collect(),
+            false => vec![self.scoring.clone()],
+        };
+
         let mut left = children.to_vec();
         for count in &looks {
             let batch = (Condition::Scenario, &self.seeds[..*count]);
@@ -433,10 +485,12 @@ impl<'a> Search<'a> {
             let leader = trials.figures(self.leader(), batch).expect("the leader is feasible");
             left.retain(|child| {
                 let Ok(figures) = trials.figures(child, batch) else { return false };
-                let pairs = figures.iter().zip(&leader);
-                let behind: Vec<f64> =
-                    pairs.map(|(child, leader)| self.scoring.gain(child, leader)).collect();
-                t_above(&behind) >= error / looks.len() as f64
+                scorings.iter().any(|scoring| {
+                    let pairs = figures.iter().zip(&leader);
+                    let behind =
+                        Vec::from_iter(pairs.map(|(child, leader)| scoring.gain(child, leader)));
+                    t_above(&behind) >= error / looks.len() as f64
+                })
             });
         }
         Ok(left)

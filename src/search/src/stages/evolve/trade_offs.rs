@@ -6,9 +6,10 @@ use hms_study::outcomes::Stopped;
 use super::Search;
 use crate::genes::space::Changes;
 use crate::plan::conditions::Condition;
-use crate::rating::rate;
+use crate::plan::seeds::Sample;
 use crate::rating::scoring::Scoring;
 use crate::rating::trials::{BASELINE, Trials};
+use crate::rating::{rank, rate};
 
 /// The weights that one objective gets in turn. The others share the rest.
 const EMPHASES: [f64; 2] = [0.99, 0.8];
@@ -42,6 +43,9 @@ pub(super) fn all(objectives: usize) -> Vec<TradeOff> {
 impl Search<'_> {
     /// Turns to the sum that is due, but not to one for an objective that has no loss.
     pub(crate) fn next_trade_off(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
+        if self.is_as_published() {
+            return Ok(());
+        }
         let can_gain = |at: &usize| {
             let weights = &self.trade_offs[*at].weights;
             let main = weights.iter().position(|weight| *weight > 0.5);
@@ -106,6 +110,22 @@ impl Search<'_> {
         });
         let is_feasible = trials.known_violation(changes, batch) == 0.0;
         (is_feasible && now > LEAD_MIN && before <= 0.0).then_some(now)
+    }
+
+    /// Lets candidates that have run a sample take the lead under all but the present weights.
+    pub(super) fn update_other_leaders(
+        &mut self,
+        trials: &mut Trials<'_>,
+        candidates: &[Changes],
+        sample: Sample<'_>,
+    ) -> Result<(), Stopped> {
+        let others = self.trade_offs.iter_mut().enumerate().filter(|(at, _)| *at != self.trade_off);
+        for (_, TradeOff { weights, leader, .. }) in others {
+            let scoring = Scoring { weights: weights.clone(), ..self.scoring.clone() };
+            let field = [std::slice::from_ref(leader), candidates].concat();
+            *leader = rank(trials, &scoring, &field, sample)?.swap_remove(0).changes;
+        }
+        Ok(())
     }
 
     /// Notes how the generation went for the present sum.

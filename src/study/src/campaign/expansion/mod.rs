@@ -14,10 +14,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
+use hms_inputs::Inputs;
 use hms_inputs::input_files::{
-    InputError, StackSource, read, read_stack_text, set_from, stack_text_at,
+    InputError, ScenarioSource, StackSource, read_stack_text, set_from, stack_text_at,
 };
-use hms_inputs::{Inputs, side_file};
 use hms_machine::Seed;
 use hms_scenario::Problem;
 use hms_scenario::model::Scenario;
@@ -97,7 +97,14 @@ pub(super) fn expand(
     let has_scripted_variant = stacks_of_variants.iter().flatten().any(has_script)
         || of_variants.any(|assignment| assignment.path.strip_prefix(STACK) == Some(script::FILE));
 
+    let source = |name: &str| match name {
+        file::OWN_SCENARIO => Ok(ScenarioSource::file(&folder.join(name))),
+        _ => ScenarioSource::named_in(path, text, name),
+    };
+    let scenarios =
+        parsed.scenarios.iter().map(|named| source(&named.value)).collect::<Result<_, _>>()?;
     let mut expander = Expander {
+        scenarios,
         folder,
         has_scripted_variant,
         stacks_of_variants: &stacks_of_variants,
@@ -291,6 +298,7 @@ struct ChangedStack {
 }
 
 struct Expander<'a> {
+    scenarios: Vec<ScenarioSource>,
     /// That of the campaign's file.
     folder: &'a Path,
     stacks_of_variants: &'a [Option<StackSource>],
@@ -345,8 +353,9 @@ impl<'a> Expander<'a> {
         chosen: Chosen<'_>,
         index: usize,
     ) -> Result<Option<Configuration>, InputError> {
-        let path = self.folder.join(&self.parsed.scenarios[chosen.scenario].value);
-        let Some(loaded) = self.load_scenario(&path, &chosen)? else { return Ok(None) };
+        let origin = self.scenarios[chosen.scenario].clone();
+        let Some(loaded) = self.load_scenario(&origin, &chosen)? else { return Ok(None) };
+        let path = origin.argument;
         let source = chosen.stack.or(loaded.stack.as_ref());
         let base_stack = self.stack_base(source)?;
         let base = &base_stack.file;
@@ -414,7 +423,7 @@ impl<'a> Expander<'a> {
 
     fn load_scenario(
         &mut self,
-        path: &Path,
+        source: &ScenarioSource,
         chosen: &Chosen<'_>,
     ) -> Result<Option<Arc<LoadedScenario>>, InputError> {
         let overrides = chosen.overrides(SCENARIO);
@@ -423,10 +432,9 @@ impl<'a> Expander<'a> {
             return Ok(Some(Arc::clone(known)));
         }
         let is_own = self.parsed.scenarios[chosen.scenario].value == file::OWN_SCENARIO;
-        let base = if is_own { "version = 1\n".to_owned() } else { read(path)? };
-        let file = path.display().to_string();
-        let folder = path.parent().unwrap_or(Path::new(""));
-        let files = |name: &str| side_file(folder, name);
+        let base = if is_own { "version = 1\n".to_owned() } else { source.text()? };
+        let file = source.argument.display().to_string();
+        let files = |name: &str| source.side_file(name);
         let check = |text: &str| hms_scenario::parse(text, &files).err().unwrap_or_default();
         let changed = Changed { file: &file, base: &base, prefix: SCENARIO, check: &check };
         let text = match apply(&base, &key.1) {
@@ -439,7 +447,7 @@ impl<'a> Expander<'a> {
         let (stack, inputs) = match hms_scenario::parse(&text, &files) {
             Ok(document) => {
                 let stack = match (&self.stack, &document.stack) {
-                    (None, Some(name)) => Some(StackSource::named_in(path, &text, name)?),
+                    (None, Some(name)) => Some(source.stack(&text, name)?),
                     (of_campaign, _) => of_campaign.clone(),
                 };
                 let default = hms_stack::Configuration::default();
