@@ -8,6 +8,7 @@
 import tempfile
 from pathlib import Path
 
+import numpy as np
 import polars as pl
 from IPython.display import Markdown
 
@@ -61,3 +62,46 @@ pl.concat(
 # %%
 report = (results.folder / "report.md").read_text(encoding="utf-8")
 Markdown(report.split("\n## ")[0])
+
+# %% [markdown]
+# ## Check it yourself
+#
+# The table `trials` has every simulation of a candidate. A figure is the weighted mean of its losses, and the verdict compares
+# the two stacks on the held-out seeds. Its test flips the signs of their differences, and is corrected for the two objectives.
+
+# %%
+trials = results.table("trials").to_polars()
+judged = trials.filter(pl.col("stack").is_not_null(), condition="scenario").sort("seed")
+
+
+def mean(name: str) -> pl.Expr:
+    return (pl.col(f"loss_{name}").dot(f"weight_{name}") / pl.col(f"weight_{name}").sum()).alias(name)
+
+
+def p_value(name: str) -> float:
+    before, after = (judged.filter(stack=stack)[f"loss_{name}"].to_numpy() for stack in ("baseline", "optimized"))
+    signs = np.random.default_rng(1).choice([-1, 1], (50_000, len(before)))
+    return float(np.mean(abs(signs @ (after - before)) >= abs(sum(after - before)) * (1 - 1e-9)))
+
+
+means = judged.group_by("stack").agg(mean(name) for name in problem.objectives).sort("stack")
+smaller, larger = sorted((p_value(name), name) for name in problem.objectives)
+p = {smaller[1]: min(1, 2 * smaller[0]), larger[1]: min(1, max(2 * smaller[0], larger[0]))}
+
+verdict = results.table("verdict").to_polars().filter(sample="held_out", condition="scenario").sort("stack")
+for name in problem.objectives:
+    stated = verdict.filter(figure=name)
+    assert np.allclose(means[name], stated["value"]) and abs(p[name] - stated["p"][-1]) < 0.02
+means.with_columns(**{f"p of {name}": value for name, value in p.items()})
+
+# %% [markdown]
+# `leads_at` marks the trials behind the curve of convergence, with the points at which their candidate has led.
+
+# %%
+leads = trials.drop_nulls("leads_at").with_columns(trials=pl.col("leads_at").str.split(" ").cast(pl.List(pl.UInt64)))
+leaders = leads.explode("trials").group_by("trials", "candidate").agg(mean("client_loss"))
+curve = leaders.group_by("trials").agg(pl.min("client_loss")).sort("trials")
+
+generations = results.table("generations").to_polars().join(curve, on="trials", how="left")
+assert np.allclose(generations["client_loss"], generations["best_client_loss"])
+curve

@@ -9,6 +9,7 @@ use hms_evolve::proof::bootstrap::Interval;
 use hms_evolve::proof::{Estimate, Pooling};
 use hms_machine::format::{counted, decimals_for, four_digits, trim_zeros};
 use hms_study::campaign::{Campaign, Configuration, ConfigurationSummary, End, Overview, Summary};
+use hms_study::pooling::EPISODES_MIN;
 use hms_study::presets::objective;
 use hms_study::slos;
 use hms_study::verdict::TargetStatus;
@@ -265,7 +266,10 @@ fn legend(campaign: &Campaign, summary: &Summary) -> String {
     let first = &campaign.objectives[0];
     let better = if first.maximise { "higher" } else { "lower" };
     let mut text = format!("* best by {} ({better} is better)", first.name);
-    if campaign.replicates > 1 {
+    if (campaign.replicates as usize) < EPISODES_MIN && campaign.has_episodes() {
+        let _ =
+            write!(text, "; with episodes, an interval (±, 95 %) takes {EPISODES_MIN} replicates");
+    } else if campaign.replicates > 1 {
         text.push_str("; ±: 95 % interval of the mean over replicates");
     }
     if summary.configurations.iter().any(|found| found.missing > 0) {

@@ -4,17 +4,21 @@ import json
 from pathlib import Path
 
 import numpy as np
+import polars as pl
 import pytest
 from conftest import command
-from SALib.analyze import delta, sobol
+from SALib.analyze import sobol
 
 NAMES = ["a", "b", "c", "d"]
-SCRIPT = """
-const value = figure("A function with curves, a kink and an interaction.", "lower");
-fn admit(request) {
-    record(value, abs(4.0 * a - 2.0) * (1.0 + 2.0 * b) + 3.0 * c * c + 0.1 * d);
-    true
+SMOOTH = "record(value, abs(4.0 * a - 2.0) * (1.0 + 2.0 * b) + 3.0 * c * c + 0.1 * d);"
+FUNCTIONS = {
+    "smooth": SMOOTH,
+    "step": "record(value, if a < 0.2 { 3.0 + b } else { 0.5 * c });",
+    "with gaps": f"if c + d < 1.7 {{ {SMOOTH} }}",
 }
+SCRIPT = """
+const value = figure("A known function.", "lower");
+fn admit(request) { FUNCTION true }
 """
 CAMPAIGN = """version = 1
 stack = "known.toml"
@@ -32,29 +36,34 @@ sample = { points = 3072, method = "METHOD" }
 """
 
 
-@pytest.mark.parametrize("method", ["sobol", "latin"])
-def test_the_effects_are_those_of_salib(method: str) -> None:
+@pytest.mark.parametrize(
+    ("function", "method"), [("smooth", "sobol"), ("smooth", "latin"), ("step", "sobol"), ("with gaps", "sobol")]
+)
+def test_the_effects_are_those_of_salib(function: str, method: str) -> None:
     parameters = "".join(f'const {name} = parameter(0.5, 0.0, 1.0, "A value.");\n' for name in NAMES)
-    Path("known.rhai").write_text(parameters + SCRIPT)
+    Path("known.rhai").write_text(parameters + SCRIPT.replace("FUNCTION", FUNCTIONS[function]))
     Path("known.toml").write_text('script.file = "known.rhai"')
     axes = "".join(f'"stack.script.{name}" = {{ low = 0.0, high = 1.0 }}\n' for name in NAMES)
     Path("study.toml").write_text(CAMPAIGN.replace("METHOD", method) + axes)
-    swept = json.loads(command("sweep study.toml --json"))
+    swept = json.loads(command("sweep study.toml --out out --json"))
 
-    rows = swept["configurations"]
-    points = np.array([[row["settings"][f"stack.script.{name}"] for name in NAMES] for row in rows])
-    values = np.array([row["objectives"]["script.value"]["mean"] for row in rows])
+    # SALib takes no gaps, so it gets the blocks that have none.
+    runs = pl.read_parquet("out/runs.parquet")
+    blocks = runs["script.value"].to_numpy().reshape(-1, len(NAMES) + 2)
+    missing = np.isnan(blocks).sum()
+    assert swept["missing_points"] == {"script.value": missing}
+    assert (missing > 0) == (function == "with gaps")
     problem = {"num_vars": len(NAMES), "names": NAMES, "bounds": [[0, 1]] * len(NAMES)}
-    of_blocks = sobol.analyze(problem, values, calc_second_order=False, seed=1)
-    is_independent = np.isin(np.arange(len(rows)) % (len(NAMES) + 2), [0, len(NAMES) + 1])
+    salib = sobol.analyze(problem, blocks[~np.isnan(blocks).any(axis=1)].ravel(), calc_second_order=False, seed=1)
 
-    found = {row["setting"][-1]: row for row in swept["importance"]["script.value"]}
-    for at, name in enumerate(NAMES):
-        first_order, total = found[name]["first_order"], found[name]["total"]
-        assert total["estimate"] == pytest.approx(of_blocks["ST"][at], abs=1e-6)
-        assert total["high"] - total["estimate"] == pytest.approx(of_blocks["ST_conf"][at], rel=0.6, abs=0.03)
-        assert first_order["estimate"] == pytest.approx(of_blocks["S1"][at], abs=of_blocks["S1_conf"][at] + 0.02)
-
-        classes = np.linspace(0, is_independent.sum(), 16)
-        given = delta.sobol_first(values[is_independent], points[is_independent, at], classes)
-        assert first_order["estimate"] == pytest.approx(given, abs=0.02)
+    found = {row["setting"]: row for row in swept["importance"]["script.value"]}
+    for at, stored in enumerate(pl.read_parquet("out/effects.parquet").rows(named=True)):
+        assert (stored["setting"], stored["points_left_out"]) == (f"stack.script.{NAMES[at]}", missing)
+        for ours, theirs in [("first_order", "S1"), ("total", "ST")]:
+            share = found[stored["setting"]][ours]
+            assert [share["estimate"], share["low"], share["high"]] == [
+                stored[ours + end] for end in ("", "_low", "_high")
+            ]
+            assert share["estimate"] == pytest.approx(np.clip(salib[theirs][at], 0, 1), abs=1e-6)
+            half = max(share["high"] - share["estimate"], share["estimate"] - share["low"])
+            assert half == pytest.approx(salib[f"{theirs}_conf"][at], rel=0.6, abs=0.03)

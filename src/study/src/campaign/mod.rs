@@ -235,6 +235,11 @@ impl Campaign {
         Design::read(&self.text, self.configurations.len(), value)
     }
 
+    /// Whether the seeds of any of its scenarios draw episodes.
+    pub fn has_episodes(&self) -> bool {
+        self.configurations.iter().any(|one| one.inputs.stated_scenario().episodes.is_some())
+    }
+
     /// How many runs it has.
     pub fn run_count(&self) -> usize {
         self.configurations.len() * self.replicates as usize

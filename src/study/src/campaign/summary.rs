@@ -97,7 +97,12 @@ impl Summary {
         let ranked_by = summary.position(&campaign.objectives[0].name);
         for (place, baseline) in baselines(campaign).into_iter().enumerate() {
             let sides = Sides { figures: &summary.figures, place, baseline };
-            summary.configurations.push(sides.summarize(ranked_by, &replicates_of)?);
+            let mut found = sides.summarize(ranked_by, &replicates_of)?;
+            let scenario = campaign.configurations[place].inputs.stated_scenario();
+            for estimate in found.means.iter_mut().chain(&mut found.differences).flatten() {
+                *estimate = crate::pooling::in_scenario(scenario, *estimate);
+            }
+            summary.configurations.push(found);
         }
 
         summary.ranking = summary.rank(ranked_by);

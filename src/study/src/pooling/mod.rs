@@ -22,6 +22,7 @@ use std::collections::BTreeMap;
 
 use hms_evolve::proof::bootstrap::Interval;
 use hms_machine::statistics::wilson_interval;
+use hms_scenario::model::Scenario;
 use hms_trial::{Censoring, Figure, Missing, ObjectiveKind, Observable, Unit};
 
 use hms_evolve::proof::{CONFIDENCE, Estimate, Pooling, errors};
@@ -29,6 +30,9 @@ use hms_evolve::proof::{CONFIDENCE, Estimate, Pooling, errors};
 /// No event in a time T shows with 95 % confidence that their rate is below this / T: −ln 0.05,
 /// known as the rule of three.
 const RULE_OF_THREE: f64 = 3.0;
+
+/// The fewest episodes whose mean gets an interval. `docs/campaigns.md` has its coverage.
+pub const EPISODES_MIN: usize = 30;
 
 /// Standard errors on either side of the mean that hold 95 % of a normal distribution.
 const NORMAL_ERRORS: f64 = 1.959_964;
@@ -324,6 +328,16 @@ impl Pool {
             pooling: Pooling::Totals,
             ..Estimate::default()
         })
+    }
+}
+
+/// An estimate from runs of a scenario, without its interval if that is too unsure. Most episodes fail
+/// no request and a few fail many, so a handful of them seldom show the spread.
+pub fn in_scenario(scenario: &Scenario, estimate: Estimate) -> Estimate {
+    let is_unsure = estimate.count < EPISODES_MIN || estimate.half_width == Some(0.0);
+    match scenario.episodes.is_some() && is_unsure {
+        true => Estimate { half_width: None, ends: None, ..estimate },
+        false => estimate,
     }
 }
 

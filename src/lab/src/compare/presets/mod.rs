@@ -220,7 +220,10 @@ pub fn run(
     }
 
     let seeds: Vec<Seed> = finished.into_iter().map(|place| options.seeds[place]).collect();
-    let ranked = rank(&presets, &seeds, &measured, options.objective);
+    let mut ranked = rank(&presets, &seeds, &measured, options.objective);
+    for mean in ranked.iter_mut().flat_map(|preset| &mut preset.means).flatten() {
+        *mean = hms_study::pooling::in_scenario(inputs.stated_scenario(), *mean);
+    }
     Ok(Ranking {
         scenario: options.scenario.clone(),
         inputs: inputs.clone(),

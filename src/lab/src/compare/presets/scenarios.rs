@@ -180,8 +180,15 @@ pub fn run(
 
     let seeds = options.seeds.clone();
     let runs = measure(&scenarios, &presets, &seeds, options.jobs, progress, stop)?;
-    let found: Vec<ScenarioRanking> =
+    let mut found: Vec<ScenarioRanking> =
         runs.results.iter().map(|of_scenario| read(&presets, &own, &seeds, of_scenario)).collect();
+    for (ranking, inputs) in found.iter_mut().zip(&scenarios) {
+        let means =
+            ranking.stacks.iter_mut().flat_map(|stack| [&mut stack.lost, &mut stack.fallbacks]);
+        for mean in means.flatten() {
+            *mean = hms_study::pooling::in_scenario(inputs.stated_scenario(), *mean);
+        }
+    }
     if found.iter().all(|scenario| scenario.seeds.is_empty()) {
         return Err(runs.stopped());
     }
