@@ -72,6 +72,63 @@ fn an_invalid_point_is_reported_and_the_others_run() {
 }
 
 #[test]
+fn the_direction_of_an_effect_follows_the_values_and_not_their_order_in_a_list() {
+    let bench = with_study(
+        "objectives = ['error_rate']\nsample = { points = 128 }\n\
+         set = { 'scenario.service.api.wait' = '30ms', 'scenario.fault' = [] }\n[axes]\n\
+         'scenario.load.users.timeout' = ['200ms', '100ms', '50ms', '20ms']\n\
+         'stack.health.detector' = ['chen', 'timeout']",
+    );
+    let swept = line(&bench, "sweep study.toml --out out --json").json();
+    let found = &swept["importance"]["client_loss"];
+    assert!(found[0]["direction"].as_f64().unwrap() < -0.5, "{found}");
+    assert!(found[1]["direction"].is_null(), "{found}");
+}
+
+#[test]
+fn a_sweep_tells_errors_from_responses_and_gives_few_episodes_no_interval() {
+    let bench = with_study(
+        "stack = 'off'\nset = { 'scenario.fault' = [] }\naxes = { 'scenario.service.api.errors' = [0.0, 0.9] }",
+    );
+    let ended = line(&bench, "sweep study.toml --out out");
+    assert!(!format!("{}{}", ended.ok(), ended.stderr).contains("no effect"));
+    line(&bench, "export out --table effects").fails(2, &["only a sweep with `sample`"]);
+
+    let import = super::repository().join("experiments/testbeds/benchmark/problems/envoy-v1.toml");
+    for (replicates, has_interval) in [(5, false), (30, true)] {
+        bench.write(
+            "few.toml",
+            &format!("version = 1\nscenario = {import:?}\nreplicates = {replicates}"),
+        );
+        let swept = line(&bench, &format!("sweep few.toml --out of-{replicates} --json")).json();
+        let objectives = swept["configurations"][0]["objectives"].as_object().unwrap();
+        assert_eq!(
+            objectives.values().any(|mean| mean["low"].is_number()),
+            has_interval,
+            "{swept}"
+        );
+    }
+}
+
+#[test]
+fn a_host_that_no_message_leaves_is_no_false_positive() {
+    let bench = Bench::new();
+    for (fault, is_mistaken) in
+        [("'loss', share = 1.0", false), ("'clog'", false), ("'loss', share = 0.9", true)]
+    {
+        let fault =
+            format!("fault = [{{ kind = {fault}, at = '10s', for = '10s', target.node = 2 }}]");
+        bench.write(
+            "lost.toml",
+            &format!("version = 1\nrun.duration = '30s'\ncluster.nodes = 4\n{fault}"),
+        );
+        let run = line(&bench, "run lost.toml --out out --force --json").json();
+        let share = run["objectives"]["false_positives"].as_f64();
+        assert_eq!(share.unwrap() > 0.0, is_mistaken, "{fault}");
+    }
+}
+
+#[test]
 fn an_invalid_whole_number_of_a_range_stops_no_other_however_often_it_comes_up() {
     let bench = with_study(
         "sample = { points = 600 }\n[axes]\n'stack.supervisor.probe_failures' = { low = 0, high = 9 }",

@@ -139,6 +139,10 @@ fn resolve(
     let names = reader.genes(&file);
     let ranges = reader.ranges(&file, &names);
     let settings = reader.settings(&file);
+    // What a folder has stored opens as it is.
+    if frozen.is_none() {
+        reader.idle_keys(&file);
+    }
     let compared = reader.compared(&file, &settings);
     let combination = reader.combination(&file);
     let reach = reader.reach(&file);

@@ -265,7 +265,6 @@ impl Reader<'_> {
                 format!("seeds.most ({}) is below seeds.first ({})", seeds.most, seeds.first);
             self.report(0..0, Problem::new("seeds.most", message).help("raise seeds.most"));
         }
-        self.idle_keys(file);
         let stopping_rule = self.stopping_rule(file);
         let most = if search.as_published { seeds.first } else { seeds.most };
         let settings = Settings {
@@ -297,7 +296,7 @@ impl Reader<'_> {
     }
 
     /// Refuses the keys that would not change the search.
-    fn idle_keys(&mut self, file: &File) {
+    pub(super) fn idle_keys(&mut self, file: &File) {
         let search = &file.search;
         let has_no_window =
             search.as_published || (search.algorithms.is_none() && !file.method().has_window());

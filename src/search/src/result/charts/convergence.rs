@@ -252,6 +252,20 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_reference_that_would_flatten_the_curve_is_only_named() {
+        let line =
+            |name: &str, values: [f64; 2]| stairs(name, CurveRole::Data, &[0.0, 1.0], &values, 2.0);
+        let mut references =
+            vec![line("far", [450.0; 2]), line("near", [130.0; 2]), line("good", [1.0; 2])];
+        let far = take_far_worse(
+            &mut references,
+            &[line("best", [100.0, 60.0])],
+            &Objective::error_rate(),
+        );
+        assert_eq!((far, references.len()), (vec![("far".to_owned(), 450.0)], 2));
+    }
+
+    #[test]
     fn the_harm_is_named_where_the_leader_falls_back() {
         let numbers = |columns: &[(&str, [f64; 3])]| Columns {
             rows: 3,
