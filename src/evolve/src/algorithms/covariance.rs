@@ -6,7 +6,8 @@
 //! doubled population each time (IPOP: Auger and Hansen, CEC 2005), or alternating with small local
 //! clouds of equal total cost (BIPOP: Hansen, GECCO 2009 workshop). Works in the unit cube of its
 //! ranges, so that scales do not matter; points outside are brought back to the bound before they
-//! are evaluated and learned from. One objective.
+//! are evaluated and learned from, or else [folded](CovarianceAdaptation::folding_at_bounds). One
+//! objective.
 
 use std::collections::VecDeque;
 
@@ -54,6 +55,24 @@ pub struct CovarianceAdaptation<S> {
     start: Option<Vec<f64>>,
     #[serde(default)]
     restarts_done: u64,
+    #[serde(default)]
+    folds: bool,
+}
+
+/// Maps any number into the unit interval: it is mirrored a margin beyond each bound, and a parabola
+/// within that margin of a bound makes the map smooth.
+fn folded(at: f64) -> f64 {
+    const MARGIN: f64 = 0.05;
+    let span = 1.0 + 2.0 * MARGIN;
+    let from_low = span - ((at + MARGIN).rem_euclid(2.0 * span) - span).abs();
+    let from_high = span - from_low;
+    if from_low < 2.0 * MARGIN {
+        from_low * from_low / (4.0 * MARGIN)
+    } else if from_high < 2.0 * MARGIN {
+        1.0 - from_high * from_high / (4.0 * MARGIN)
+    } else {
+        from_low - MARGIN
+    }
 }
 
 /// What restarts are decided by.
@@ -158,7 +177,7 @@ impl Cloud {
         for row in 0..count {
             let axes = self.axes.row(row);
             let step: f64 = axes.iter().zip(&steps).map(|(axis, step)| axis * step).sum();
-            point.push((self.mean[row] + self.sigma * step).clamp(0.0, 1.0));
+            point.push(self.mean[row] + self.sigma * step);
         }
     }
 
@@ -327,6 +346,7 @@ impl<S: Reals> CovarianceAdaptation<S> {
             schedule,
             start: None,
             restarts_done: 0,
+            folds: false,
             space,
         }
     }
@@ -359,6 +379,12 @@ impl<S: Reals> CovarianceAdaptation<S> {
         self
     }
 
+    /// The same search with the bounds of Hansen's `pycma`: the cloud is free, and only what is evaluated
+    /// is folded into the ranges. That keeps its samples normal, but it shrinks later.
+    pub fn folding_at_bounds(self) -> Self {
+        CovarianceAdaptation { folds: true, ..self }
+    }
+
     /// How often it has started again by itself.
     pub fn restarts(&self) -> u64 {
         self.restarts_done
@@ -366,12 +392,13 @@ impl<S: Reals> CovarianceAdaptation<S> {
 
     /// The middle of the present cloud: less noisy than its best point.
     pub fn middle(&self) -> Vec<f64> {
+        let inside = |at: f64| if self.folds { folded(at) } else { at.clamp(0.0, 1.0) };
         let ranges = self.space.low().iter().zip(self.space.high());
         self.cloud
             .mean
             .iter()
             .zip(ranges)
-            .map(|(share, (low, high))| low + share.clamp(0.0, 1.0) * (high - low))
+            .map(|(share, (low, high))| low + inside(*share) * (high - low))
             .collect()
     }
 
@@ -457,6 +484,9 @@ impl<S: Reals> Algorithm for CovarianceAdaptation<S> {
         }
         let point = &mut self.points[self.asked];
         self.cloud.sample(point, &mut self.rng);
+        if !self.folds {
+            point.iter_mut().for_each(|at| *at = at.clamp(0.0, 1.0));
+        }
         self.asked += 1;
         let id = self.outstanding.next_id();
         let place = self.outstanding.open();
@@ -465,6 +495,7 @@ impl<S: Reals> Algorithm for CovarianceAdaptation<S> {
         place.genome.extend(
             point
                 .iter()
+                .map(|at| if self.folds { folded(*at) } else { *at })
                 .zip(low.iter().zip(high))
                 .map(|(unit, (low, high))| (low + (high - low) * unit).clamp(*low, *high)),
         );

@@ -44,7 +44,7 @@ impl SearchPlan {
             ("adaptive rates", adapts),
             ("selection after each fifth of a generation", has_broods),
             ("thinning by hypervolume", name == "nsga2" && self.objectives().len() == 2),
-            ("restarts", algorithm == Cma),
+            ("restarts, and learning from clipped points", algorithm == Cma),
             ("objectives in units of their span", algorithm == MoeaD),
             ("prices and built-in limits", true),
             ("polishing", self.stages.contains(&Stage::Polish)),

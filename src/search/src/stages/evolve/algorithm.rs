@@ -322,6 +322,7 @@ fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed
             let restarts = if as_published { Restarts::Never } else { Restarts::Alternating };
             let cloud =
                 CovarianceAdaptation::new(space, restarts, seed).with_population(population);
+            let cloud = if as_published { cloud.folding_at_bounds() } else { cloud };
             real(RealAlgorithm::CovarianceAdaptation(cloud))
         }
         AlgorithmName::Random => real(RealAlgorithm::RandomSearch(RandomSearch::new(
