@@ -16,7 +16,7 @@ use crate::rating::objective::refuse_if_nothing_fails;
 use crate::result::folder::StoredResult;
 use crate::result::recommendation::Stored;
 use crate::result::upgrade::inheritance;
-use crate::result::{about, files};
+use crate::result::{about, files, tables};
 use crate::stages::answer::SearchResult;
 use crate::stages::evolve::course::Course;
 use crate::stages::evolve::{SearchEnd, with_parts};
@@ -101,7 +101,10 @@ fn search(
         if writing == Writing::Nothing {
             course = run.course.clone();
         }
-        if performed.is_err() && run.result.is_none() && writing == Writing::All {
+        let is_unfinished = performed.is_err() && run.result.is_none();
+        if is_unfinished && writing == Writing::All && !run.course.steps.is_empty() {
+            tables::write_search(&folder.path, plan, run.trials.criteria(), &run.course)
+                .map_err(EvolveError::from)?;
             report = run.report_so_far();
         }
         if let Some(report) = &report {

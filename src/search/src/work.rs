@@ -1,7 +1,8 @@
 //! Does the work of a search or a pick with the trials of a folder, and writes its result there.
 
+use std::cell::Cell;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use hms_inputs::Inputs;
 use hms_results::Build;
@@ -23,6 +24,8 @@ use crate::storage::{EvolveError, Folder, Opening, TRIAL_LOG};
 
 /// The file with the times of the trials of a search on slices.
 const BATCHES: &str = "batches.csv";
+/// While a search runs, writing its tables takes at most one part in so many of its time.
+const TABLES_ONE_IN: u32 = 30;
 
 /// How to run a search.
 pub struct SearchOptions<'a> {
@@ -77,7 +80,8 @@ pub(crate) fn run_in(
         .map_err(EvolveError::from)?;
     let table = table(&cache, options)?;
 
-    let store = |run: &Run<'_>| Ok(record(folder, run, writing, options.set_aside)?);
+    let tables_due = Cell::new(Instant::now());
+    let store = |run: &Run<'_>| Ok(record(folder, run, writing, options.set_aside, &tables_due)?);
     let surroundings = Surroundings {
         folder,
         show: options.show,
@@ -129,7 +133,7 @@ fn write_result(
     }
 
     let draft = Draft::of(folder)?;
-    if writing == Writing::News && !is_known && result.tolerance != Tolerance::Picked {
+    if !is_known && result.tolerance != Tolerance::Picked {
         tables::write_search(&draft.path, run.plan, run.trials.criteria(), &run.course)?;
     }
     tables::write_finalists(&draft.path, &run.trials, &run.finalists, &run.names(), &result.front)?;
@@ -144,12 +148,13 @@ fn write_result(
     Ok(draft.publish(&marks, set_aside)?)
 }
 
-/// Stores the result, or else the tables and the best candidate so far.
+/// Stores the result, or else the best candidate so far, and the tables if they are due.
 fn record(
     folder: &Path,
     run: &Run<'_>,
     writing: Writing,
     set_aside: &dyn Fn(&Path),
+    tables_due: &Cell<Instant>,
 ) -> Result<(), EvolveError> {
     if let Some(result) = &run.result {
         return write_result(folder, run, result, writing, set_aside);
@@ -161,7 +166,11 @@ fn record(
     if run.search.generation() > 0 {
         files::write_best_so_far(folder, run.plan, run.search.leader(), None)?;
     }
-    tables::write_search(folder, run.plan, run.trials.criteria(), &run.course)?;
+    let began = Instant::now();
+    if began >= tables_due.get() || run.search.generation() <= 1 {
+        tables::write_search(folder, run.plan, run.trials.criteria(), &run.course)?;
+        tables_due.set(began + TABLES_ONE_IN * began.elapsed());
+    }
     Ok(())
 }
 

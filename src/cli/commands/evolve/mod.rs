@@ -67,7 +67,7 @@ For a campaign:
     improvement, low, high }] }], finalists: { measured, fallen, fallen_share, fallen_from } (with --analyze: those whose loss is so much greater than in the search),
   elsewhere: [{ world, seeds, baseline: { client_loss, state_lost }, others: [{ name, client_loss, state_lost, fails }] }]
 For a campaign that lists `algorithms`:
-  out, objective, baseline, fresh_seeds, trials, repetitions, p (of Friedman's test),
+  out, objective, baseline, fresh_seeds, trials, repetitions, p (of Friedman's test), as_published,
   algorithms: [{ algorithm, searches (their folders), mean_rank, value, losses, trials_used, feasible, p (against the first) }]";
 
 /// Finds the setting changes that help most and confirms them on held-out seeds.

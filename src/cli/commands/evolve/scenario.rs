@@ -285,7 +285,7 @@ fn summary(answer: &SearchResult) -> String {
     if !front.is_empty() {
         let _ = write!(text, "\nPareto front, on validation seeds:\n{}", table(&front));
     }
-    text
+    text + &output::notes(answer.additions.as_slice())
 }
 
 /// The faults under which the changes are worse.

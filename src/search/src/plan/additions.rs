@@ -11,7 +11,7 @@ use crate::campaign::variant::Variant;
 
 impl SearchPlan {
     /// The note of a result on how its algorithm has run; `None` for one of HMS's own.
-    pub(super) fn note_on_additions(&self) -> Option<String> {
+    pub(crate) fn note_on_additions(&self) -> Option<String> {
         use AlgorithmName::*;
         let settings = &self.settings;
         let (algorithm, has_islands) = (settings.algorithm, settings.islands.is_some());

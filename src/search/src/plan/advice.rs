@@ -175,13 +175,7 @@ impl SearchPlan {
                 overruled.join(", ")
             )
         });
-        notes
-            .into_iter()
-            .map(str::to_owned)
-            .chain(overruled)
-            .chain(lacking)
-            .chain(self.note_on_additions())
-            .collect()
+        notes.into_iter().map(str::to_owned).chain(overruled).chain(lacking).collect()
     }
 
     /// The writes of users that nginx takes for reads, since it goes by the method.

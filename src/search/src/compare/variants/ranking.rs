@@ -35,6 +35,8 @@ pub struct Ranking {
     pub algorithms: Vec<Ranked>,
     /// Of Friedman's test that all are alike.
     pub p: f64,
+    /// Whether they ran without the additions of HMS.
+    pub as_published: bool,
 }
 
 /// The winners of one algorithm on the fresh seeds.
@@ -115,6 +117,7 @@ impl Ranking {
             repetitions: compared.repetitions,
             algorithms,
             p: test.p,
+            as_published: plan.settings.as_published,
         }
     }
 
@@ -169,6 +172,12 @@ impl Ranking {
             "p compares an algorithm with the first (Wilcoxon's test, with Holm's correction)."
                 .to_owned(),
         ];
+        notes.push(match self.as_published {
+            true => "All ran as published.".to_owned(),
+            false => {
+                "The report of each search names what HMS has added to its algorithm.".to_owned()
+            }
+        });
         // The least p-value of n repetitions is 2 / 2^n, times the number of pairs.
         let count = self.algorithms.len();
         let needed = ((count * (count - 1)) as f64 / LEVEL).log2().ceil();

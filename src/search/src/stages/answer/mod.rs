@@ -59,6 +59,8 @@ pub struct SearchResult {
     pub start_warning: Option<String>,
     /// What the search has assumed or left out.
     pub assumptions: Vec<String>,
+    /// What HMS has added to a published algorithm, or that it has added nothing.
+    pub additions: Option<String>,
     /// Whether the scenario has a closed load.
     pub has_closed_load: bool,
     /// The folder of the results.
@@ -204,6 +206,7 @@ impl SearchResult {
             self.changes.iter().filter_map(|change| change.gene.setting.note).collect();
         let mut notes: Vec<String> = of_settings.into_iter().map(str::to_owned).collect();
         notes.extend(self.assumptions.iter().cloned());
+        notes.extend(self.additions.clone());
         notes.extend(self.baseline_note.clone());
         let Recovery { baseline, optimized } = &self.recovery;
         let restores = |outcome: &Outcome| outcome.objective.column().starts_with("restore");

@@ -102,6 +102,7 @@ impl Run<'_> {
             baseline_note: plan.baseline_note(),
             start_warning: plan.start_warning().filter(|_| !is_clean_without_faults),
             assumptions,
+            additions: plan.note_on_additions(),
             next_steps,
             has_closed_load: scenario
                 .loads
