@@ -77,3 +77,53 @@ fn a_winner_that_misses_a_constraint_ranks_behind_one_that_keeps_it() {
     assert!(table(&bench, "leaders").number("feasible").unwrap().contains(&0.0));
     assert!(!losses(0).iter().chain(&losses(1)).all(keeps), "no winner misses it: {ranking}");
 }
+
+#[test]
+fn a_candidate_does_not_keep_a_constraint_by_lacking_its_figure() {
+    let bench = with_figures(["2.0 - a", "1.0 + a"]);
+    let script = fs::read_to_string(bench.path("known.rhai")).unwrap();
+    let with_gap =
+        script.replace("record(second, 1.0 + a);", "if a < 0.85 { record(second, 1.0 + a); }");
+    bench.write("known.rhai", &with_gap);
+    let top = "objectives = ['script.first']\nconstraints = ['script.second <= 1.35']";
+    line(&bench, campaign(&bench, top, "algorithm = 'nsga2'\ngenerations = 4")).ok();
+    assert_eq!(table(&bench, "front").number("script.a").unwrap()[0], 0.3);
+}
+
+#[test]
+fn a_probability_is_mended_by_fewer_seeds_that_break_the_limit_whatever_the_mean() {
+    let bench =
+        with_figures(["1.0 + a", "if a > 0.5 { 4.0 } else if random() < 0.4 { 6.0 } else { 0.0 }"]);
+    let scenario = fs::read_to_string(bench.path("tiny.toml")).unwrap();
+    bench.write("tiny.toml", &scenario.replace("3/s", "1/s"));
+    let top = "objectives = ['script.first']\nconstraints = ['P(script.second <= 5) >= 0.9']\nseeds.first = 10";
+    let found = line(&bench, campaign(&bench, top, "population = 8\ngenerations = 4")).json();
+    assert_eq!(found["recommended"]["name"], "knee", "{found}");
+}
+
+#[test]
+fn noise_in_the_error_rate_holds_no_point_of_a_front_back() {
+    let bench = Bench::new();
+    bench.write(
+        "bursts.toml",
+        "version = 1\nname = 'bursts'\nrun = { duration = '60s', warmup = '5s', running = true }\n\
+         cluster.nodes = 4\nservice = [{ name = 'api', replicas = 4 }]\n\
+         network.loss = { kind = 'gilbert_elliott', enter = 0.03, leave = 0.3, bad = 0.8 }\n\
+         load = [{ name = 'users', service = 'api', arrivals = '2/s' }]\n\
+         fault = [{ kind = 'crash', at = '30s', for = '20s' }]",
+    );
+    let search =
+        "evolve bursts.toml --genes health --objective time_to_detect --objective false_alarms";
+    let found = line(&bench, &format!("{search} --trials 400 --no-stress --json")).json();
+
+    // A heartbeat of 25 ms with a pause of 200 ms halves the time, with a fifth fewer alarms.
+    let share = |point: &serde_json::Value, at: usize| {
+        point["values"][at].as_f64().unwrap() / found["front_baseline"][at].as_f64().unwrap()
+    };
+    let mut points = found["front"].as_array().unwrap().iter();
+    assert!(
+        points.any(|point| share(point, 0) < 0.65 && share(point, 1) < 0.9),
+        "{}",
+        found["front"]
+    );
+}

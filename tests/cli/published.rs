@@ -121,6 +121,11 @@ fn a_key_that_does_not_fit_is_refused_with_those_that_do() {
             "or none does",
         ),
         ("", "reference_point = [1.0, 2.0]", "1 in all"),
+        (
+            "phase = [{ generation = 2, set = {} }]",
+            "algorithm = 'random'\nas_published = true",
+            "a new phase",
+        ),
         (&range("log"), "", "above 0"),
         (&range("square"), "", "`linear` or `log`"),
     ] {
@@ -263,4 +268,26 @@ fn a_campaign_takes_a_built_in_scenario_with_the_files_that_it_names() {
     }
     bench.write("sweep.toml", "version = 1\nreplicates = 1\nscenario = 'self-heeling'");
     line(&bench, "sweep sweep.toml").fails(2, &["sweep.toml:3", "did you mean `self-healing`"]);
+}
+
+#[test]
+fn an_export_of_a_search_as_published_takes_what_it_writes_through_the_gate() {
+    let bench = Bench::new();
+    bench.write(
+        "flaky.toml",
+        "version = 1\nstack = 'envoy'\nrun = { duration = '20s', running = true }\ncluster.nodes = 2\n\
+         service = [{ name = 'api', replicas = 2, wait = '20ms', errors = 0.2 }]\n\
+         load = [{ name = 'users', service = 'api', arrivals = '5/s', timeout = '10s' }]",
+    );
+    let search = "evolve flaky.toml --genes retry --algorithm random --search as_published=true --trials 200";
+    assert!(line(&bench, &format!("{search} --out out")).ok().contains("has not met the gate"));
+
+    // The verdict has no slow responses, but the gate does.
+    let retries =
+        "extends = 'envoy'\n[[override]]\nto = 'api'\nretry.errors = true\nretry.attempts = 2\n";
+    bench.write("out/best/recommended.toml", retries);
+    line(&bench, "export out --format envoy").ok();
+    bench.write("out/best/recommended.toml", &format!("{retries}timeout = '150ms'"));
+    let ended = line(&bench, "export out --format envoy");
+    assert!(ended.code != Some(0) && ended.stderr.contains("delayed"), "{}", ended.stderr);
 }

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use hms_stack::Configuration;
 use hms_study::outcomes::{Setback, Size, Table};
 
 use crate::campaign::settings::Baselines;
@@ -23,8 +24,6 @@ use crate::stages::{Run, Surroundings};
 use crate::storage::no_recommendation::NoRecommendation;
 use crate::storage::{EvolveError, Folder};
 use crate::work::{SearchOptions, Writing, analyze, run_in};
-
-const OTHER_SETTINGS: &str = "this version has other settings\n  fix: search again";
 
 /// What a user wants to have confirmed in place of the winner.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -63,18 +62,16 @@ pub(crate) fn again(
     confirm(folder, stored, &Pick { point: None, without }, options, writing, course, analysis)
 }
 
-/// What the gate holds against the result in a folder, whose search has had no gate.
+/// What the gate holds against a stack, in the scenario of a folder whose search has had no gate.
 pub(crate) fn objection_of_gate(
     path: &Path,
+    stack: &Configuration,
     table: &Table<'_>,
     tolerance: Tolerance,
 ) -> Result<Option<Setback>, SearchError> {
     let stored = StoredResult::read(path)?.ok_or(NoRecommendation::Unfinished(path.to_owned()))?;
-    let plan = plan_of(path, &stored)?;
-    let (changes, unknown) = plan.find(&stored.findings.changes);
-    if !unknown.is_empty() {
-        return Err(SearchError::Request(format!("{}: {OTHER_SETTINGS}", path.display())));
-    }
+    let mut plan = plan_of(path, &stored)?;
+    let changes = plan.space.admit(stack);
 
     let surroundings = Surroundings::quiet(&|_| Ok(()));
     let mut run = Run::begin(Trials::new(&plan, table), plan.last_phase(), surroundings)?;
@@ -119,7 +116,7 @@ fn confirm(
     };
     let find = |changes: &[StoredChange]| match plan.find(changes) {
         (found, unknown) if unknown.is_empty() => Ok(found),
-        _ => Err(wrong(OTHER_SETTINGS)),
+        _ => Err(wrong("this version has other settings\n  fix: search again")),
     };
 
     // The text of a change depends on the others, so the result may word it otherwise than the point.

@@ -103,6 +103,7 @@ fn search(
         }
         let is_unfinished = performed.is_err() && run.result.is_none();
         if is_unfinished && writing == Writing::All && !run.course.steps.is_empty() {
+            run.catch_up()?;
             tables::write_search(&folder.path, plan, run.trials.criteria(), &run.course)
                 .map_err(EvolveError::from)?;
             report = run.report_so_far();

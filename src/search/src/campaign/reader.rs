@@ -198,6 +198,11 @@ impl Reader<'_> {
 
     /// Checks that phases are in order and lie within the search.
     pub(super) fn phases(&mut self, file: &File) {
+        if let Some(phase) = file.phase.first().filter(|_| file.search.as_published) {
+            let problem =
+                Problem::new("phase", "a new phase restarts the algorithm, which is an addition");
+            self.report(phase.generation.span(), problem.help("remove it, or `as_published`"));
+        }
         let mut before = 0;
         for (position, phase) in file.phase.iter().enumerate() {
             let begin = *phase.generation.get_ref();

@@ -32,6 +32,8 @@ pub struct Change {
     /// Its share of the gain, from 0 to 1: what is lost without it on the validation seeds, scaled
     /// so that all shares add up to 1.
     pub share: f64,
+    /// Whether the search has kept it without asking if it is needed.
+    pub(crate) may_be_idle: bool,
     /// Why it helps, and what it would have done to the traced requests.
     pub evidence: Vec<String>,
     /// The position of its gene.
@@ -81,6 +83,9 @@ pub struct StoredChange {
     pub text: String,
     /// Its share of the gain, from 0 to 1.
     pub share: f64,
+    /// Whether the search has kept it without asking if it is needed.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub may_be_idle: bool,
     /// The line for the configuration of the user's own system.
     pub native: Option<String>,
     /// The key of the setting. Like the next fields it is empty in fronts of releases up to 0.4.
@@ -138,7 +143,7 @@ impl Change {
 
     /// Its share of the gain as text. A change without one keeps the winner within a constraint.
     pub fn share_text(&self) -> String {
-        share_text(self.share)
+        share_text(self.share, self.may_be_idle)
     }
 
     /// The change with the key and the values of a stack file.
@@ -159,6 +164,7 @@ impl Change {
             after: gene.text(Some(self.value)),
             text: self.sentence(),
             share: self.share,
+            may_be_idle: self.may_be_idle,
             native: self.native(),
             setting: gene.setting.name.to_owned(),
             scope: scope_as_json(gene),
@@ -174,7 +180,7 @@ impl Change {
 impl StoredChange {
     /// See [`Change::share_text`].
     pub fn share_text(&self) -> String {
-        share_text(self.share)
+        share_text(self.share, self.may_be_idle)
     }
 
     /// The position of its value in a gene, if it is a change of that gene.
@@ -236,6 +242,7 @@ pub(crate) fn describe(plan: &SearchPlan, changes: &Changes) -> Vec<Change> {
             gene: gene.clone(),
             value,
             share: 0.0,
+            may_be_idle: !plan.method.simplifies,
             evidence: Vec::new(),
             position,
             except: exceptions(gene, (gene.setting.name, value)),
@@ -289,8 +296,9 @@ fn scope_as_json(gene: &Gene) -> serde_json::Value {
     }
 }
 
-fn share_text(share: f64) -> String {
+fn share_text(share: f64, may_be_idle: bool) -> String {
     match share {
+        ..0.001 if may_be_idle => "no gain".to_owned(),
         ..0.001 => "safeguard".to_owned(),
         0.001..0.005 => "< 1 %".to_owned(),
         _ => format!("{:.0} %", 100.0 * share),

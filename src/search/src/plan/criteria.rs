@@ -10,7 +10,7 @@ use hms_machine::statistics::average;
 use hms_scenario::model::Scenario;
 use hms_study::outcomes::difference::Question;
 use hms_study::outcomes::{Figure, Reading};
-use hms_study::pooling::Observation;
+use hms_study::pooling::{Observation, interval_of_cases};
 use hms_trial::ObjectiveKind;
 
 use super::conditions::Condition;
@@ -202,12 +202,18 @@ impl Criteria {
     /// By how much a candidate misses each of a campaign's constraints; 0 if it does not.
     pub(crate) fn misses(&self, baseline: &Figures, candidate: &Figures) -> Vec<f64> {
         let Some(goals) = &self.stated else { return Vec::new() };
-        let margins = margins(goals, baseline, candidate);
+        let after = margins(goals, baseline, candidate);
         let miss = |(at, constraint): (usize, &goals::Constraint)| {
-            let miss = goals.violation_over(at, &margins);
-            let is_noisy = constraint.standing && constraint.objective.name == CLIENTS;
-            if miss > 0.0 && is_noisy { miss - chance(&column(&margins, at)) } else { miss }
-                .max(0.0)
+            let (miss, own) = (goals.violation_over(at, &after), column(&after, at));
+            if !constraint.standing && own.is_empty() {
+                // It cannot keep a constraint by no longer having its figure.
+                let before = margins(goals, baseline, baseline);
+                let has_lost_it = !column(&before, at).is_empty();
+                return f64::from(has_lost_it) * (1.0 + goals.violation_over(at, &before).max(0.0));
+            }
+            let is_noisy =
+                miss > 0.0 && constraint.standing && constraint.objective.name == CLIENTS;
+            (miss - if is_noisy { chance(&own) } else { 0.0 }).max(0.0)
         };
         goals.constraints.iter().enumerate().map(miss).collect()
     }
@@ -216,41 +222,48 @@ impl Criteria {
     pub(crate) fn compliance(&self, baseline: &Figures, candidate: &Figures) -> Compliance {
         let Some(goals) = &self.stated else { return Compliance::Unchanged };
         let [before, after] = [baseline, candidate].map(|side| margins(goals, baseline, side));
+        let [old_misses, misses] = [baseline, candidate].map(|side| self.misses(baseline, side));
 
         let mut found = Compliance::Unchanged;
-        for (at, constraint) in goals.constraints.iter().enumerate() {
-            let [old, new] = [&before, &after].map(|margins| column(margins, at));
-            let noise = if constraint.probability.is_none() { chance(&new) } else { 0.0 };
-            if constraint.standing {
-                continue;
-            } else if goals.violation_over(at, &after) > noise {
+        for (at, constraint) in
+            goals.constraints.iter().enumerate().filter(|(_, one)| !one.standing)
+        {
+            let own = column(&after, at);
+            let is_sure = match constraint.probability {
+                Some(least) if !own.is_empty() => {
+                    let kept = average(own.iter().map(|margin| f64::from(*margin <= 0.0)));
+                    interval_of_cases(kept, own.len() as f64).1 < least
+                }
+                _ => misses[at] > chance(&own),
+            };
+            if is_sure {
                 return Compliance::Missed;
             }
 
-            let pairs = Vec::from_iter(
-                before.iter().zip(&after).filter_map(|(old, new)| old[at].zip(new[at])),
-            );
-            let was_missed = goals.violation_over(at, &before) > 0.0 && !pairs.is_empty();
-            let is_nearer = average(new) < average(old);
-            if was_missed && is_nearer && Question::rise(&pairs).alone().is_significant() {
+            // Under a probability, it only counts whether a seed breaks the limit.
+            let counted =
+                |margin: f64| constraint.probability.map_or(margin, |_| f64::from(margin > 0.0));
+            let both = before.iter().zip(&after).filter_map(|(old, new)| old[at].zip(new[at]));
+            let pairs = Vec::from_iter(both.map(|(old, new)| (counted(old), counted(new))));
+            let is_nearer = misses[at] < old_misses[at] && !pairs.is_empty();
+            if is_nearer && Question::rise(&pairs).alone().is_significant() {
                 found = Compliance::Repaired;
             }
         }
         found
     }
 
-    /// A candidate's figures as the limits of a condition judge them. Where the search is not about
-    /// the error rate, the scenario's few failed requests count only beyond chance.
+    /// A candidate's figures as the limits judge them. Where the search is not about the error rate, a
+    /// few failed requests count only beyond chance.
     pub(crate) fn beyond_chance<'f>(
         &self,
-        condition: Condition,
         baseline: &Figures,
         candidate: &'f Figures,
     ) -> Cow<'f, Figures> {
         let rise = candidate.error_rate - baseline.error_rate;
         if rise <= 0.0
-            || condition != Condition::Scenario
             || self.improves(ObjectiveKind::ClientLoss)
+            || self.improves(ObjectiveKind::SloExcess)
         {
             return Cow::Borrowed(candidate);
         }
@@ -273,9 +286,8 @@ impl Criteria {
         let both =
             self.misses(baseline, baseline).into_iter().zip(self.misses(baseline, candidate));
         let more: f64 = both.map(|(before, after)| (after - before).max(0.0) / (1.0 + after)).sum();
-        let judged = self.beyond_chance(Condition::Scenario, baseline, candidate);
         // Otherwise it would gain by measuring nothing, as without a failure detector.
-        self.violation(baseline, &judged) + more + candidate.unmeasured(baseline) as f64
+        self.violation(baseline, candidate) + more + candidate.unmeasured(baseline) as f64
     }
 
     /// The violation in a condition. A campaign's own constraints bind only in its scenarios.
@@ -347,6 +359,7 @@ impl Criteria {
             return 0.0;
         }
         let collapsed = candidate.collapses(baseline) as f64 / baseline.cases.len().max(1) as f64;
-        self.binding().map(|limit| self.excess(limit, baseline, candidate)).sum::<f64>() + collapsed
+        let judged = self.beyond_chance(baseline, candidate);
+        self.binding().map(|limit| self.excess(limit, baseline, &judged)).sum::<f64>() + collapsed
     }
 }

@@ -346,7 +346,7 @@ impl<'a> Trials<'a> {
                 [BASELINE, changes].map(|side| self.mean(side, (condition, &seeds)));
             let (before, after) = before.ok().zip(after.ok()).filter(|_| !seeds.is_empty())?;
 
-            let judged = self.criteria.beyond_chance(condition, &before, &after);
+            let judged = self.criteria.beyond_chance(&before, &after);
             let is_exceeded =
                 |limit: &Constraint| self.criteria.excess(*limit, &before, &judged) > 0.0;
             let limit = self.criteria.binding().find(is_exceeded)?;

@@ -388,7 +388,7 @@ impl Recommendation {
         if let Some(folder) =
             self.folder.as_ref().filter(|_| self.lacks_gate && objection.is_none())
         {
-            objection = objection_of_gate(folder, &table, self.tolerance)?;
+            objection = objection_of_gate(folder, stack, &table, self.tolerance)?;
         }
         confirmation.conclude(setbacks, objection);
         Ok(Verdict {

@@ -76,7 +76,8 @@ fn add_candidates(frame: &mut Frame, run: &Run<'_>, rows: &[Ran<'_>]) {
     let entries = run.course.candidates.iter().zip(0..);
     let ids =
         BTreeMap::from_iter(entries.map(|(entry, id)| ((entry.phase, &entry.tried.changes), id)));
-    let help = "The `id` of its candidate in `history`; null if no generation has made that.";
+    let help = "The `id` of its candidate in `history`; null if no generation has made that, and in the verdict \
+                on a pick.";
     frame.counts("candidate", help, |row| ids.get(&(rows[row].phase, rows[row].changes)).copied());
 
     let mut texts: BTreeMap<&Changes, String> = BTreeMap::new();

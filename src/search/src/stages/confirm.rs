@@ -52,7 +52,8 @@ impl Run<'_> {
 
             let objection = self.guard.objections.first().cloned();
             confirmation.conclude(self.guard.setbacks.clone(), objection);
-            if self.winner().is_empty() {
+            confirmation.is_baseline = self.winner().is_empty();
+            if confirmation.is_baseline && confirmation.finding != Finding::Infeasible {
                 confirmation.finding = Finding::NothingFound;
             }
             self.confirmation = Some(confirmation);

@@ -133,11 +133,15 @@ impl Run<'_> {
         // A record has every candidate, so one after each generation would take quadratic time.
         let (known, all) = (self.effort.candidates, self.search.history.len());
         let is_long = all > RECORDED_ALWAYS || self.search.generation() > RECORDED_ALWAYS;
-        if is_long && all < known + known / 2 { Ok(()) } else { self.record() }
+        if is_long && all < known + known / 2 {
+            // The leader is stored in any case.
+            return (self.surroundings.record)(self);
+        }
+        self.record()
     }
 
     /// Records the generations that a long search has not recorded yet.
-    fn catch_up(&mut self) -> Result<(), SearchError> {
+    pub(crate) fn catch_up(&mut self) -> Result<(), SearchError> {
         if self.effort.generations < self.search.generation() { self.record() } else { Ok(()) }
     }
 

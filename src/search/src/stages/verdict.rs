@@ -115,6 +115,12 @@ pub struct Confirmation {
     /// How it stands to those that the user has written.
     #[serde(skip)]
     pub(crate) compliance: Compliance,
+    /// Whether the baseline misses one of them beyond chance.
+    #[serde(skip)]
+    pub(crate) is_baseline_infeasible: bool,
+    /// Whether the winner is the baseline itself.
+    #[serde(skip)]
+    pub(crate) is_baseline: bool,
     /// What the winner makes worse, outside the stress test.
     pub setbacks: Vec<Setback>,
     /// The setback for which it is not recommended, if any.
@@ -227,7 +233,8 @@ impl Hearing<'_> {
             .flat_map(|goals| goals.missed(&goals.evaluate(&measurements), &measurements));
 
         let rng = &mut Rng::new(seeds[0].derive("evolve/verdict", 0), 0);
-        let compliance = criteria.compliance(&comparisons[0].baseline, &comparisons[0].optimized);
+        let Comparison { baseline, optimized, .. } = &comparisons[0];
+        let compliance = criteria.compliance(baseline, optimized);
         Ok(Confirmation {
             // Constraints come before objectives.
             finding: match compliance {
@@ -236,6 +243,8 @@ impl Hearing<'_> {
                 Compliance::Unchanged => overall_finding(&outcomes),
             },
             compliance,
+            is_baseline_infeasible: criteria.compliance(baseline, baseline) == Compliance::Missed,
+            is_baseline: false,
             error_rate_improvement,
             missed: missed.collect(),
             setbacks: Vec::new(),

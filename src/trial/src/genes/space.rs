@@ -48,6 +48,8 @@ pub struct Space {
     attempts: KnownAttempts,
     /// Whether a candidate may execute more writes twice than the baseline.
     pub allows_duplicates: bool,
+    /// A stack that the genes need not offer, with the candidate that stands for it.
+    admitted: Option<(Changes, Configuration)>,
 }
 
 /// A call of the scenario: of a load or a service, to one operation.
@@ -79,6 +81,7 @@ impl Space {
             calls: calls.clone(),
             attempts: KnownAttempts::default(),
             allows_duplicates,
+            admitted: None,
         };
 
         for setting in settings {
@@ -523,9 +526,28 @@ impl Space {
         )
     }
 
+    /// Returns the candidate that is nearest to any stack, and from now on [applies](Self::apply) as
+    /// that stack itself. It is never the baseline.
+    pub fn admit(&mut self, stack: &Configuration) -> Changes {
+        let nearest = |gene: &Gene| {
+            let value = self.value_of(gene, stack).filter(|value| Some(*value) != gene.baseline)?;
+            Some(gene.nearest_to(value))
+        };
+        let mut changes: Changes =
+            Dial::all(self).iter().flat_map(|dial| dial.cover(nearest)).collect();
+        if changes.is_empty() {
+            changes.insert(0, 0);
+        }
+        self.admitted = Some((changes.clone(), stack.clone()));
+        changes
+    }
+
     /// The baseline with these changes.
     pub fn apply(&self, changes: &Changes) -> Configuration {
-        self.difference(changes).apply(&self.baseline)
+        match &self.admitted {
+            Some((candidate, stack)) if candidate == changes => stack.clone(),
+            _ => self.difference(changes).apply(&self.baseline),
+        }
     }
 
     /// All that these changes set.

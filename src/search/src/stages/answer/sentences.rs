@@ -14,9 +14,9 @@ const WRITES: &str = "Writes executed twice";
 /// What to do if nothing is confirmed, and no other remedy is known.
 pub(crate) const KEEP: &str = "Keep your settings.";
 
-/// The same if no candidate is feasible.
-const RELAX: &str =
-    "Nothing is recommended: add genes, widen their ranges, or relax the constraint.";
+/// The same if those settings are infeasible.
+const RELAX: &str = "Nothing is recommended, since your settings miss a constraint: try more genes, \
+    ranges or seeds, or relax it.";
 
 /// The least share of a gain that is named if it consists of fallback responses, and the share
 /// from which that is all of it.
@@ -51,10 +51,7 @@ impl Confirmation {
     }
 
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let who = match self.finding {
-            Finding::NothingFound => "Your settings violate",
-            _ => "The winner violates",
-        };
+        let who = if self.is_baseline { "Your settings violate" } else { "The winner violates" };
         let missed = |text| format!("{who} a constraint on the held-out seeds: {text}.");
         let mut warnings = Vec::from_iter(self.setbacks.iter().map(Setback::warning));
         warnings.extend(self.missed.iter().map(missed));
@@ -103,7 +100,7 @@ impl Confirmation {
 
     pub(crate) fn headlines(&self) -> Vec<String> {
         let Comparison { baseline, optimized, .. } = self.in_scenario();
-        let has_changes = self.finding != Finding::NothingFound;
+        let has_changes = !self.is_baseline;
         let mut headlines =
             Vec::from_iter(self.outcomes.iter().map(|outcome| self.headline_of(outcome)));
         if self.outcomes.iter().all(|outcome| outcome.objective != Objective::error_rate()) {
@@ -153,7 +150,7 @@ impl Confirmation {
             Some(_) | None => "",
         };
         let today = format!("{name}{assumed}: {before} with your settings");
-        if self.finding == Finding::NothingFound {
+        if self.is_baseline {
             return format!("{today}.");
         }
         format!("{today}, {after} optimized{}.", relative(fall))
@@ -172,21 +169,17 @@ impl Confirmation {
             Finding::Confirmed | Finding::ConfirmedWithWarnings
                 if self.compliance == Compliance::Repaired =>
             {
+                let effect = if self.missed.is_empty() { "mend that" } else { "come nearer to it" };
                 return format!(
-                    "Your settings miss a constraint, and the changes mend that. This is confirmed \
+                    "Your settings miss a constraint, and the changes {effect}. This is confirmed \
                      {confirmed}."
                 );
             }
-            Finding::Infeasible => {
-                return format!(
-                    "Infeasible: the best of {tried} candidates misses a constraint on {seeds}. {RELAX}"
-                );
+            Finding::Infeasible if self.is_baseline => {
+                format!("Infeasible: none of {tried} candidates comes nearer to the constraints")
             }
-            Finding::NothingFound if self.compliance == Compliance::Missed => {
-                return format!(
-                    "Infeasible: none of {tried} candidates comes nearer to the constraints than your \
-                     settings. {RELAX}"
-                );
+            Finding::Infeasible => {
+                format!("Infeasible: the best of {tried} candidates misses a constraint on {seeds}")
             }
             Finding::Confirmed => return format!("The gain is confirmed {confirmed}."),
             Finding::ConfirmedWithWarnings => {
@@ -215,7 +208,7 @@ impl Confirmation {
                 format!("None of {tried} candidates gained enough without doing harm elsewhere")
             }
         };
-        format!("{reason}. {otherwise}")
+        format!("{reason}. {}", if self.is_baseline_infeasible { RELAX } else { otherwise })
     }
 }
 
