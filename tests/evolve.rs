@@ -16,7 +16,6 @@ presets = []
 [search]
 population = 6
 generations = 6
-window = 2
 
 [seeds]
 most = 3

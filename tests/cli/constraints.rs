@@ -64,8 +64,8 @@ fn a_winner_that_misses_a_constraint_ranks_behind_one_that_keeps_it() {
         |at: usize| serde_json::from_value::<Vec<f64>>(algorithms[at]["losses"].clone()).unwrap();
     let keeps = |loss: &f64| *loss >= 3.35;
     let fitness = |loss: &f64| if keeps(loss) { *loss } else { 100.0 - loss };
-    for at in 0..2 {
-        assert_eq!(algorithms[at]["feasible"], losses(at).into_iter().filter(keeps).count());
+    for (at, ranked) in algorithms.iter().enumerate() {
+        assert_eq!(ranked["feasible"], losses(at).into_iter().filter(keeps).count());
     }
     let rank = |(own, other): (&f64, &f64)| match fitness(own) - fitness(other) {
         1e-9.. => 2.0,

@@ -286,8 +286,8 @@ fn an_export_of_a_search_as_published_takes_what_it_writes_through_the_gate() {
     let retries =
         "extends = 'envoy'\n[[override]]\nto = 'api'\nretry.errors = true\nretry.attempts = 2\n";
     bench.write("out/best/recommended.toml", retries);
-    line(&bench, "export out --format envoy").ok();
+    line(&bench, "export out --to envoy").ok();
     bench.write("out/best/recommended.toml", &format!("{retries}timeout = '150ms'"));
-    let ended = line(&bench, "export out --format envoy");
+    let ended = line(&bench, "export out --to envoy");
     assert!(ended.code != Some(0) && ended.stderr.contains("delayed"), "{}", ended.stderr);
 }

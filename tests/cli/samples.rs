@@ -123,7 +123,7 @@ fn a_host_that_no_message_leaves_is_no_false_positive() {
             &format!("version = 1\nrun.duration = '30s'\ncluster.nodes = 4\n{fault}"),
         );
         let run = line(&bench, "run lost.toml --out out --force --json").json();
-        let share = run["objectives"]["false_positives"].as_f64();
+        let share = run["objectives"]["false_positives"]["value"].as_f64();
         assert_eq!(share.unwrap() > 0.0, is_mistaken, "{fault}");
     }
 }

@@ -1,26 +1,20 @@
 //! Confirms what a user has picked from a finished search: another point, or some of its changes.
 
-use std::path::Path;
-
-use hms_stack::Configuration;
-use hms_study::outcomes::{Setback, Size, Table};
-
 use crate::campaign::settings::Baselines;
 use crate::genes::space::Changes;
+use crate::plan::SearchError;
 use crate::plan::change::StoredChange;
 use crate::plan::method::Stage;
 use crate::plan::tolerance::Tolerance;
-use crate::plan::{SearchError, SearchPlan};
 use crate::rating::rate;
-use crate::rating::trials::Trials;
 use crate::result::files;
 use crate::result::folder::StoredResult;
-use crate::result::recommendation::Stored;
+use crate::result::recommendation::plan_of;
+use crate::stages::Run;
 use crate::stages::answer::SearchResult;
 use crate::stages::evolve::course::Course;
 use crate::stages::front::Point;
 use crate::stages::guard::Rejected;
-use crate::stages::{Run, Surroundings};
 use crate::storage::no_recommendation::NoRecommendation;
 use crate::storage::{EvolveError, Folder};
 use crate::work::{SearchOptions, Writing, analyze, run_in};
@@ -60,36 +54,6 @@ pub(crate) fn again(
     let has_news = analysis.is_some() || !files::is_whole(&folder.path);
     let writing = if has_news { Writing::News } else { Writing::Nothing };
     confirm(folder, stored, &Pick { point: None, without }, options, writing, course, analysis)
-}
-
-/// What the gate holds against a stack, in the scenario of a folder whose search has had no gate.
-pub(crate) fn objection_of_gate(
-    path: &Path,
-    stack: &Configuration,
-    table: &Table<'_>,
-    tolerance: Tolerance,
-) -> Result<Option<Setback>, SearchError> {
-    let stored = StoredResult::read(path)?.ok_or(NoRecommendation::Unfinished(path.to_owned()))?;
-    let mut plan = plan_of(path, &stored)?;
-    let changes = plan.space.admit(stack);
-
-    let surroundings = Surroundings::quiet(&|_| Ok(()));
-    let mut run = Run::begin(Trials::new(&plan, table), plan.last_phase(), surroundings)?;
-    run.guard.tolerance = tolerance;
-    run.objection_to(&changes)
-}
-
-/// The plan of the search in a folder.
-fn plan_of(path: &Path, stored: &StoredResult) -> Result<SearchPlan, SearchError> {
-    let findings = &stored.findings;
-    let (mut inputs, _) = Stored::read(path)?;
-    if let Some(campaign) = inputs.take_campaign(&stored.inputs, path)? {
-        return Ok(SearchPlan::of_campaign(&campaign, !findings.request.no_stress)?);
-    }
-    let mut request = findings.request.clone();
-    // Earlier releases ran more systems whole.
-    request.full_size |= inputs.size == Size::Whole && Size::is_large(&stored.inputs);
-    SearchPlan::new(&stored.inputs, &findings.baseline, &request)
 }
 
 fn confirm(

@@ -19,7 +19,7 @@ const SCENARIO: &str = include_str!("../canary.toml");
 const SEED: Seed = Seed(2026);
 
 /// Its trace hash. Changes with every change of a model; the commit that changes it says why.
-pub const GOLDEN: &str = "6af186397a445228";
+pub const GOLDEN: &str = "4a367349e08d0175";
 
 /// A check and how it went.
 #[derive(Clone, Debug, PartialEq, Eq)]

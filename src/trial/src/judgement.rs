@@ -507,7 +507,8 @@ mod tests {
         let text = "version = 1\ncluster.nodes = 2\nservice = [{ name = 'shop', replicas = 2 }]\n\
                     load = [{ service = 'shop', arrivals = '9/s', idempotent = false }]";
         let scenario = hms_scenario::parse(text, &|_| Err(String::new())).unwrap().scenario;
-        let nginx = crate::parse_stack("extends = 'nginx'").unwrap();
+        let stack = "system = 'nginx'\nretry = { attempts = 9, timeouts = true, errors = false }";
+        let nginx = crate::parse_stack(stack).unwrap();
         let judged = |key, value, duplicate_writes| {
             let changed = with_setting(&nginx, &Scope::ALL_CALLS, key, value);
             let [before, after] = [0.0, duplicate_writes].map(|duplicate_writes| {

@@ -248,7 +248,7 @@ impl Variant {
         let population = self.population.map_or(settings.population, |size| size as usize);
         let islands = self.islands.as_ref().map(Islands::migration);
         if let Some((count, _)) = islands.filter(|_| as_published)
-            && (population % count != 0 || population < ISLAND_MIN * count)
+            && (!population.is_multiple_of(count) || population < ISLAND_MIN * count)
         {
             let size = count * population.div_ceil(count).max(ISLAND_MIN);
             let cause = format!(

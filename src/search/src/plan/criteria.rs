@@ -22,6 +22,10 @@ use crate::goals::limits::Constraint;
 use crate::goals::objective::Objective;
 use crate::goals::{self, CLIENTS, Goals};
 
+/// The confidence with which a rise of the error rate breaks a limit. A search asks that of some dozen
+/// candidates in four conditions, so at 95 % chance would reject a good one in most searches.
+const OF_MANY_LOOKS: f64 = 0.999;
+
 /// The objectives and constraints of a search.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Criteria {
@@ -71,12 +75,12 @@ fn column(margins: &[Vec<Option<f64>>], constraint: usize) -> Vec<f64> {
     margins.iter().filter_map(|row| row[constraint]).collect()
 }
 
-/// Half the 95 % interval of a mean. Too few values could hide anything, so they excuse nothing.
-fn chance(values: &[f64]) -> f64 {
+/// Half the interval of a mean. Too few values could hide anything, so they excuse nothing.
+fn chance(values: &[f64], confidence: f64) -> f64 {
     if values.len() < PAIRS_MIN {
         return 0.0;
     }
-    errors(CONFIDENCE, values.len() - 1) * standard_error(values)
+    errors(confidence, values.len() - 1) * standard_error(values)
 }
 
 impl Criteria {
@@ -213,7 +217,7 @@ impl Criteria {
             }
             let is_noisy =
                 miss > 0.0 && constraint.standing && constraint.objective.name == CLIENTS;
-            (miss - if is_noisy { chance(&own) } else { 0.0 }).max(0.0)
+            (miss - if is_noisy { chance(&own, OF_MANY_LOOKS) } else { 0.0 }).max(0.0)
         };
         goals.constraints.iter().enumerate().map(miss).collect()
     }
@@ -234,7 +238,7 @@ impl Criteria {
                     let kept = average(own.iter().map(|margin| f64::from(*margin <= 0.0)));
                     interval_of_cases(kept, own.len() as f64).1 < least
                 }
-                _ => misses[at] > chance(&own),
+                _ => misses[at] > chance(&own, CONFIDENCE),
             };
             if is_sure {
                 return Compliance::Missed;
@@ -270,7 +274,7 @@ impl Criteria {
         let at = ObjectiveKind::ClientLoss.index();
         let pairs = baseline.measurements.iter().zip(&candidate.measurements);
         let rises = Vec::from_iter(pairs.filter_map(|(old, new)| Some(new[at]? - old[at]?)));
-        let error_rate = candidate.error_rate - chance(&rises).min(rise);
+        let error_rate = candidate.error_rate - chance(&rises, OF_MANY_LOOKS).min(rise);
         Cow::Owned(Figures { error_rate, ..candidate.clone() })
     }
 

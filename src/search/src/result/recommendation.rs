@@ -12,7 +12,7 @@ use hms_machine::Seed;
 use hms_results::Build;
 use hms_stack::{Configuration, Value};
 use hms_study::cache::{Cache, ProgramId};
-use hms_study::outcomes::{Judged, Size, Table};
+use hms_study::outcomes::{Judged, Setback, Size, Table};
 use hms_study::trials::Step;
 use hms_trial::settings::Scope;
 use hms_trial::{Detail, parse_stack};
@@ -20,12 +20,12 @@ use serde::{Deserialize, Serialize};
 
 use super::edits::edited_changes;
 use super::files::{RESULT_FILE, stack_path};
+use super::folder::StoredResult;
 use super::upgrade;
 use crate::campaign::settings::HELD_OUT_SEEDS;
 use crate::campaign::{Frozen, SearchCampaign};
 use crate::genes::difference::Difference;
 use crate::goals::objective::Objective;
-use crate::pick::objection_of_gate;
 use crate::plan::conditions::conditions_of;
 use crate::plan::criteria::Criteria;
 use crate::plan::seeds::{GATE_SEED, Sample, Seeds};
@@ -37,6 +37,7 @@ use crate::stages::answer::sentences::KEEP;
 use crate::stages::answer::study::RECOMMENDED;
 use crate::stages::guard::checks::review;
 use crate::stages::verdict::{Finding, Hearing};
+use crate::stages::{Run, Surroundings};
 use crate::storage::no_recommendation::NoRecommendation;
 use crate::storage::{EvolveError, Folder, SCENARIO_SEARCH, TRIAL_LOG};
 
@@ -402,4 +403,34 @@ impl Recommendation {
             conclusion: confirmation.conclusion(0, KEEP),
         })
     }
+}
+
+/// What the gate holds against a stack, in the scenario of a folder whose search has had no gate.
+fn objection_of_gate(
+    path: &Path,
+    stack: &Configuration,
+    table: &Table<'_>,
+    tolerance: Tolerance,
+) -> Result<Option<Setback>, SearchError> {
+    let stored = StoredResult::read(path)?.ok_or(NoRecommendation::Unfinished(path.to_owned()))?;
+    let mut plan = plan_of(path, &stored)?;
+    let changes = plan.space.admit(stack);
+
+    let surroundings = Surroundings::quiet(&|_| Ok(()));
+    let mut run = Run::begin(Trials::new(&plan, table), plan.last_phase(), surroundings)?;
+    run.guard.tolerance = tolerance;
+    run.objection_to(&changes)
+}
+
+/// The plan of the search in a folder.
+pub(crate) fn plan_of(path: &Path, stored: &StoredResult) -> Result<SearchPlan, SearchError> {
+    let findings = &stored.findings;
+    let (mut inputs, _) = Stored::read(path)?;
+    if let Some(campaign) = inputs.take_campaign(&stored.inputs, path)? {
+        return Ok(SearchPlan::of_campaign(&campaign, !findings.request.no_stress)?);
+    }
+    let mut request = findings.request.clone();
+    // Earlier releases ran more systems whole.
+    request.full_size |= inputs.size == Size::Whole && Size::is_large(&stored.inputs);
+    SearchPlan::new(&stored.inputs, &findings.baseline, &request)
 }

@@ -39,7 +39,6 @@ detection_p99 = 1
 [search]
 population = 6
 generations = 3
-window = 4
 
 [seeds]
 most = 4

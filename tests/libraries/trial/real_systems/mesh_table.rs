@@ -129,19 +129,20 @@ fn shop(seconds: u32, faults: &[String]) -> String {
             let call = callee.map_or_else(String::new, |callee| {
                 format!("{{ service = '{callee}', operation = '{operation}', timeout = '60s' }}")
             });
-            // Only the ledger counted charges.
-            let idempotent = operation == "GET" || callee.is_some();
+            // Only the ledger counted charges. `idempotent = true` above it would cover them.
+            let key =
+                if operation == "charge" && callee.is_none() { "idempotent = false," } else { "" };
             let wait = lognormal(millis);
-            format!("{{ name = '{operation}', idempotent = {idempotent}, wait = {wait}, call = [{call}] }}")
+            format!("{{ name = '{operation}', {key} wait = {wait}, call = [{call}] }}")
         };
         format!(
             "{{ name = '{name}', replicas = {replicas}, workers = {workers}, queue = 100, work = \
              '0.1ms', health = 'connect', operation = [{}, {}] }}",
             operation("GET", get),
-            operation("POST", post)
+            operation("charge", post)
         )
     });
-    let load = "service = 'web'\ndeadline = '10s'\nmix = { GET = 7, POST = 3 }";
+    let load = "service = 'web'\ndeadline = '10s'\nmix = { GET = 7, charge = 3 }";
     scenario(&services.join(", "), load, 34, seconds, faults)
 }
 

@@ -124,7 +124,7 @@ fn the_caller_of_a_write_has_no_key_so_that_one_line_overrules_both() {
     assert_eq!(column(&services(&model)[0]["operation"], "idempotent"), ["-", "-"]);
     let notes =
         import(Some(&model), &SystemSettings::default(), &Options::new("my")).unwrap().notes;
-    assert!(notes.iter().any(|note| note.text.ends_with("call one: web GET /b (mysql query#2)")));
+    assert!(notes.iter().any(|note| note.text.ends_with("overrules): web GET /b (mysql query#2)")));
 }
 
 #[test]

@@ -206,7 +206,8 @@ fn nothing_is_written_where_an_unread_file_may_apply() {
         let rules = with("snippets/rules.conf", "location ~ /\\.\n{ deny all; }");
         // A location for the path would come before that rule. A split does not.
         let after = patched(&rules, &export_retries_of_reads(&rules, &calls));
-        assert!(after[0].text.contains("location @hms_reads_1"), "{}", after[0].text);
+        let is_split = after[0].text.contains("location @hms_reads_1");
+        assert_eq!(is_split, in_server == include, "{}", after[0].text);
         assert!(!after[0].text.contains("/files"), "{}", after[0].text);
         let headers = with("snippets/rules.conf", "proxy_set_header Host $host;");
         assert_eq!(export_retries_of_reads(&headers, &calls).unsupported, []);

@@ -64,7 +64,7 @@ fn holds_earlier_form(path: &Path, plan: &SearchPlan) -> bool {
         let has_ended = has(LEADERS) || (method.is_none() && has(FRONT));
         return !has_ended
             && fs::read_to_string(path.join(CAMPAIGN))
-                .is_ok_and(|stored| super::campaign_text(stored) == text);
+                .is_ok_and(|stored| keys_of(&super::campaign_text(stored)) == keys_of(text));
     }
 
     // The run id in the identity covers every parameter, so it changes with each release.
@@ -72,6 +72,15 @@ fn holds_earlier_form(path: &Path, plan: &SearchPlan) -> bool {
     launch.is_some_and(|launch| {
         launch.request == plan.request && launch.inputs.run_id() == plan.inputs().run_id()
     })
+}
+
+/// What a campaign states, but for its `window`: earlier releases took that for any algorithm.
+fn keys_of(text: &str) -> toml::Table {
+    let mut keys: toml::Table = text.parse().unwrap_or_default();
+    if let Some(toml::Value::Table(search)) = keys.get_mut("search") {
+        search.remove("window");
+    }
+    keys
 }
 
 /// The changes that a folder has inherited, as far as the plan's genes can make them. A search that
