@@ -50,21 +50,21 @@ search = {{ algorithm = "{algorithm}", as_published = true, population = {popula
 class Known(Problem):
     """A problem that keeps its evaluations. Its variables have the thousand steps of a campaign's."""
 
-    def __init__(self, figures):
+    def __init__(self, figures: list[str]) -> None:
         super().__init__(n_var=len(NAMES), n_obj=len(figures), xl=0.0, xu=1.0)
         self.figures, self.seen = figures, []
 
-    def _evaluate(self, x, out, *args, **kwargs):
+    def _evaluate(self, x: np.ndarray, out: dict[str, np.ndarray], *_: object, **__: object) -> None:
         names = dict(zip(NAMES, np.round(x, 3).T, strict=True))
         out["F"] = np.column_stack([eval(figure, {"sqrt": np.sqrt}, names) for figure in self.figures])
         self.seen.extend(out["F"])
 
 
-def quality(losses):
+def quality(losses: np.ndarray) -> float:
     return HV(ref_point=np.array(REFERENCE))(losses) if losses.shape[1] > 1 else losses.min()
 
 
-def of_pymoo(algorithm, figures, seed):
+def of_pymoo(algorithm: str, figures: list[str], seed: int) -> float:
     start = np.random.default_rng(seed).random(len(NAMES))
     method = {
         "nsga2": lambda: NSGA2(pop_size=POPULATION, eliminate_duplicates=False),
@@ -76,7 +76,7 @@ def of_pymoo(algorithm, figures, seed):
     return quality(np.array(problem.seen[: POPULATION * GENERATIONS]))
 
 
-def of_hms(algorithm, figures, seed):
+def of_hms(algorithm: str, figures: list[str], seed: int) -> float:
     # The baseline is far from the optimum, and no evaluation of the algorithm.
     script = [f'const {name} = parameter(1.0, 0.0, 1.0, "A variable.");' for name in NAMES]
     script += [f'const y{at} = figure("An objective.");' for at in range(len(figures))]
@@ -105,9 +105,8 @@ def of_hms(algorithm, figures, seed):
         ("cma-es", "ellipsoid"),
     ],
 )
-def test_an_algorithm_agrees_with_pymoo_within_the_spread_of_eleven_seeds(algorithm, problem):
+def test_an_algorithm_agrees_with_pymoo_within_the_spread_of_eleven_seeds(algorithm: str, problem: str) -> None:
     ours, theirs = ([run(algorithm, PROBLEMS[problem], seed) for seed in SEEDS] for run in (of_hms, of_pymoo))
-    print(algorithm, problem, np.quantile(ours, [0, 0.5, 1]), np.quantile(theirs, [0, 0.5, 1]))
 
     assert min(theirs) <= np.median(ours) <= max(theirs)
     assert min(ours) <= np.median(theirs) <= max(ours)
