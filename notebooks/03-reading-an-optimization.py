@@ -75,10 +75,12 @@ judged = trials.filter(pl.col("stack").is_not_null(), condition="scenario").sort
 
 
 def mean(name: str) -> pl.Expr:
+    """Pool the losses in an objective."""
     return (pl.col(f"loss_{name}").dot(f"weight_{name}") / pl.col(f"weight_{name}").sum()).alias(name)
 
 
 def p_value(name: str) -> float:
+    """Say how often random signs give such a difference."""
     before, after = (judged.filter(stack=stack)[f"loss_{name}"].to_numpy() for stack in ("baseline", "optimized"))
     signs = np.random.default_rng(1).choice([-1, 1], (50_000, len(before)))
     return float(np.mean(abs(signs @ (after - before)) >= abs(sum(after - before)) * (1 - 1e-9)))
