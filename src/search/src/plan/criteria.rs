@@ -22,7 +22,7 @@ use crate::goals::limits::Constraint;
 use crate::goals::objective::Objective;
 use crate::goals::{self, CLIENTS, Goals};
 
-/// The confidence with which a rise of the error rate breaks a limit. A search asks that of some dozen
+/// The confidence with which a rise of a noisy figure breaks a limit. A search asks that of some dozen
 /// candidates in four conditions, so at 95 % chance would reject a good one in most searches.
 const OF_MANY_LOOKS: f64 = 0.999;
 
@@ -257,25 +257,29 @@ impl Criteria {
         found
     }
 
-    /// A candidate's figures as the limits judge them. Where the search is not about the error rate, a
-    /// few failed requests count only beyond chance.
+    /// A candidate's figures as the limits judge them. Where the search is not about the error rate, those
+    /// that a few failed requests decide rise only beyond chance.
     pub(crate) fn beyond_chance<'f>(
         &self,
         baseline: &Figures,
         candidate: &'f Figures,
     ) -> Cow<'f, Figures> {
-        let rise = candidate.error_rate - baseline.error_rate;
-        if rise <= 0.0
-            || self.improves(ObjectiveKind::ClientLoss)
-            || self.improves(ObjectiveKind::SloExcess)
-        {
+        if self.improves(ObjectiveKind::ClientLoss) || self.improves(ObjectiveKind::SloExcess) {
             return Cow::Borrowed(candidate);
         }
-        let at = ObjectiveKind::ClientLoss.index();
-        let pairs = baseline.measurements.iter().zip(&candidate.measurements);
-        let rises = Vec::from_iter(pairs.filter_map(|(old, new)| Some(new[at]? - old[at]?)));
-        let error_rate = candidate.error_rate - chance(&rises, OF_MANY_LOOKS).min(rise);
-        Cow::Owned(Figures { error_rate, ..candidate.clone() })
+        let sure = |limit: Constraint| {
+            let at = limit.objectives()[0].index();
+            let pairs = baseline.measurements.iter().zip(&candidate.measurements);
+            let rises = Vec::from_iter(pairs.filter_map(|(old, new)| Some(new[at]? - old[at]?)));
+            let [before, after] = [baseline, candidate].map(|side| limit.of(side));
+            (after - chance(&rises, OF_MANY_LOOKS)).max(before.min(after))
+        };
+        Cow::Owned(Figures {
+            error_rate: sure(Constraint::ErrorRate),
+            async_error_rate: sure(Constraint::AsyncCalls),
+            latency_p99: sure(Constraint::TailLatency),
+            ..candidate.clone()
+        })
     }
 
     /// Whether a figure is an objective, or a part of one.
