@@ -522,11 +522,11 @@ mod tests {
         };
 
         let [on, off] = [true, false].map(Value::Switch);
-        let second = Value::Duration(Duration::from_secs(1));
+        let shorter = Value::Duration(Duration::from_millis(100));
         assert_eq!(judged("passive_check.enabled", off, 1e-4), (None, false));
         assert_eq!(judged("passive_check.enabled", off, 1e-2), (Some(Severity::Harm), false));
         assert_eq!(judged("retry.errors", on, 1e-4), (Some(Severity::Harm), true));
-        assert_eq!(judged("timeout", second, 1e-4), (Some(Severity::Harm), true));
+        assert_eq!(judged("timeout", shorter, 1e-4), (Some(Severity::Harm), true));
     }
 
     #[test]
