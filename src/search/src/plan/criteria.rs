@@ -264,7 +264,7 @@ impl Criteria {
         baseline: &Figures,
         candidate: &'f Figures,
     ) -> Cow<'f, Figures> {
-        if self.improves(ObjectiveKind::ClientLoss) || self.improves(ObjectiveKind::SloExcess) {
+        if !self.allows_for_chance() {
             return Cow::Borrowed(candidate);
         }
         let sure = |limit: Constraint| {
@@ -280,6 +280,17 @@ impl Criteria {
             latency_p99: sure(Constraint::TailLatency),
             ..candidate.clone()
         })
+    }
+
+    fn allows_for_chance(&self) -> bool {
+        !self.improves(ObjectiveKind::ClientLoss) && !self.improves(ObjectiveKind::SloExcess)
+    }
+
+    /// Whether a candidate is beyond a limit that [chance may excuse](Criteria::beyond_chance).
+    pub(crate) fn is_in_doubt(&self, baseline: &Figures, candidate: &Figures) -> bool {
+        let noisy = [Constraint::ErrorRate, Constraint::AsyncCalls, Constraint::TailLatency];
+        let is_beyond = |limit| !self.trades(limit) && limit.violation(baseline, candidate) > 0.0;
+        self.allows_for_chance() && noisy.into_iter().any(is_beyond)
     }
 
     /// Whether a figure is an objective, or a part of one.
