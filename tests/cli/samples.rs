@@ -107,6 +107,12 @@ fn a_sweep_tells_errors_from_responses_and_gives_few_episodes_no_interval() {
             has_interval,
             "{swept}"
         );
+
+        let compare = format!(
+            "compare {} --stack off --stack default --seeds {replicates}",
+            import.display()
+        );
+        assert_eq!(line(&bench, &compare).ok().contains('±'), has_interval);
     }
 }
 

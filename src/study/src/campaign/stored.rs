@@ -32,6 +32,8 @@ pub struct StoredConfiguration {
     pub settings: BTreeMap<String, String>,
     /// The stack configuration, defaults included.
     pub stack_text: String,
+    /// Whether the seeds of its scenario draw episodes.
+    pub has_episodes: bool,
     /// Seed and end of each run.
     pub runs: Vec<(Seed, End)>,
     /// The id of the run of each seed.
@@ -74,16 +76,17 @@ pub fn read_stored(folder: &Path) -> Result<StoredCampaign, SweepError> {
     }
     let mut configurations = Vec::new();
     for launched in launch.configurations {
-        if !is_within(&launched.stack_text) {
-            return Err(damaged(
-                &path,
-                format!("`{}` is not a file within the folder", launched.stack_text),
-            ));
+        let texts = [&launched.stack_text, &launched.scenario_text];
+        if let Some(text) = texts.into_iter().find(|text| !is_within(text)) {
+            return Err(damaged(&path, format!("`{text}` is not a file within the folder")));
         }
         configurations.push(StoredConfiguration {
             scenario: launched.scenario,
             case: launched.case,
             settings: launched.settings,
+            has_episodes: read(&folder.join(launched.scenario_text))?
+                .parse::<toml::Table>()
+                .is_ok_and(|scenario| scenario.contains_key("episodes")),
             stack_text: read(&folder.join(launched.stack_text))?,
             runs: Vec::new(),
             run_ids: BTreeMap::new(),

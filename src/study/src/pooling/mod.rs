@@ -331,11 +331,16 @@ impl Pool {
     }
 }
 
-/// An estimate from runs of a scenario, without its interval if that is too unsure. Most episodes fail
-/// no request and a few fail many, so a handful of them seldom show the spread.
+/// An estimate from runs of a scenario; see [`of_episodes`].
 pub fn in_scenario(scenario: &Scenario, estimate: Estimate) -> Estimate {
+    if scenario.episodes.is_some() { of_episodes(estimate) } else { estimate }
+}
+
+/// An estimate from episodes, without its interval if that is too unsure. Most of them fail no request
+/// and a few fail many, so a handful seldom shows the spread.
+pub fn of_episodes(estimate: Estimate) -> Estimate {
     let is_unsure = estimate.count < EPISODES_MIN || estimate.half_width == Some(0.0);
-    match scenario.episodes.is_some() && is_unsure {
+    match is_unsure {
         true => Estimate { half_width: None, ends: None, ..estimate },
         false => estimate,
     }

@@ -40,6 +40,8 @@ pub struct Side {
     pub settings: BTreeMap<String, String>,
     /// Digest of each scenario's text.
     pub texts: BTreeMap<String, String>,
+    /// Whether the seeds draw episodes.
+    pub has_episodes: bool,
     /// By scenario and seed.
     pub runs: BTreeMap<RunKey, Measured>,
     /// The figures of the loads and the script in these runs, by name.
@@ -148,6 +150,13 @@ pub fn compare(first: &Side, second: &Side, objectives: &[Figure]) -> Option<Com
         }
     }
 
+    let mut objectives = together(asked);
+    if first.has_episodes || second.has_episodes {
+        for mean in objectives.iter_mut().flat_map(|compared| &mut compared.means).flatten() {
+            *mean = hms_study::pooling::of_episodes(*mean);
+        }
+    }
+
     let scenarios = first
         .texts
         .iter()
@@ -159,7 +168,7 @@ pub fn compare(first: &Side, second: &Side, objectives: &[Figure]) -> Option<Com
         left_out: (first.runs.len() - pairs, second.runs.len() - pairs),
         failures,
         unknown,
-        objectives: together(asked),
+        objectives,
     })
 }
 

@@ -121,6 +121,7 @@ impl Side {
         let mut side = Side {
             name: name.to_owned(),
             stack: first.stack().clone(),
+            has_episodes: first.stated_scenario().episodes.is_some(),
             settings: BTreeMap::new(),
             texts: BTreeMap::new(),
             runs: BTreeMap::new(),
@@ -187,6 +188,8 @@ fn of_run(named: &str, folder: &Path) -> Result<Side, SideError> {
     Ok(Side {
         name: named.to_owned(),
         stack,
+        // One run has no interval in any case.
+        has_episodes: false,
         settings: BTreeMap::new(),
         texts: [(manifest.scenario.clone(), digest(&manifest.scenario_text))].into(),
         noticed: noticed_in(folder)?.into_values().map(|faults| (run.clone(), faults)).collect(),
@@ -229,6 +232,7 @@ fn of_campaign(named: &str, folder: &Path, number: Option<&str>) -> Result<Side,
             &folder.join("campaign.json").display().to_string(),
             &chosen.stack_text,
         )?,
+        has_episodes: chosen.has_episodes,
         // Differences in the stack are visible in the stack itself.
         settings: chosen
             .settings
@@ -361,6 +365,7 @@ pub fn measure(
     let side = |place: usize| Side {
         name: stacks[place].name.clone(),
         stack: stacks[place].stack.clone(),
+        has_episodes: episodes.is_some(),
         settings: BTreeMap::new(),
         texts: BTreeMap::new(),
         runs: runs(place)

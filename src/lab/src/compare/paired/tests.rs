@@ -22,6 +22,7 @@ fn side(name: &str, seeds: std::ops::Range<u64>, give: impl Fn(u64) -> (f64, Opt
     Side {
         name: name.to_owned(),
         stack: Configuration::default(),
+        has_episodes: false,
         settings: BTreeMap::new(),
         texts: BTreeMap::new(),
         runs: seeds.map(|seed| (("scenario".to_owned(), Seed(seed)), measured(seed))).collect(),
