@@ -70,6 +70,7 @@ fn a_key_changes_the_run_or_is_refused() {
         "crossover = 'two-point'",
         "crossover = 'none'",
         "crossover_rate = 0.0",
+        "crossover_rate = 0.1",
         "mutation = 'reset'",
         "mutation = 'undirected'",
         "mutation_rate = 0.9",
@@ -77,8 +78,9 @@ fn a_key_changes_the_run_or_is_refused() {
         PUBLISHED,
         "[islands]\ncount = 2",
     ];
-    // These name what the algorithm does anyway.
-    let defaults = [("steady-state", "selection = 'uniform'")];
+    // These name what the algorithm does anyway. For `guided` the rate is a bound, which three genes
+    // do not reach.
+    let defaults = [("steady-state", "selection = 'uniform'"), ("guided", "crossover_rate = 0.1")];
     let bench = with_figures([BOWL, CONCAVE[1]]);
 
     let of_one = hms_search::algorithms(1);

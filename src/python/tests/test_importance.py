@@ -63,7 +63,5 @@ def test_the_effects_are_those_of_salib(function: str, method: str) -> None:
             share = found[stored["setting"]][ours]
             assert [share["estimate"], share["low"], share["high"]] == [stored[ours + end] for end in ("", "_low", "_high")]
             assert share["estimate"] == pytest.approx(np.clip(salib[theirs][at], 0, 1), abs=1e-6)
-
-        total = found[stored["setting"]]["total"]
-        half = max(total["high"] - total["estimate"], total["estimate"] - total["low"])
-        assert half == pytest.approx(salib["ST_conf"][at], rel=0.6, abs=0.03)
+            half = max(share["high"] - share["estimate"], share["estimate"] - share["low"])
+            assert half == pytest.approx(salib[f"{theirs}_conf"][at], rel=0.6, abs=0.03)

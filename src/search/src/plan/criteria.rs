@@ -22,10 +22,6 @@ use crate::goals::limits::Constraint;
 use crate::goals::objective::Objective;
 use crate::goals::{self, CLIENTS, Goals};
 
-/// The confidence with which a rise of a noisy figure breaks a limit. A search asks that of some dozen
-/// candidates in four conditions, so at 95 % chance would reject a good one in most searches.
-const OF_MANY_LOOKS: f64 = 0.999;
-
 /// The objectives and constraints of a search.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Criteria {
@@ -75,12 +71,12 @@ fn column(margins: &[Vec<Option<f64>>], constraint: usize) -> Vec<f64> {
     margins.iter().filter_map(|row| row[constraint]).collect()
 }
 
-/// Half the interval of a mean. Too few values could hide anything, so they excuse nothing.
-fn chance(values: &[f64], confidence: f64) -> f64 {
+/// Half the 95 % interval of a mean. Too few values could hide anything, so they excuse nothing.
+fn chance(values: &[f64]) -> f64 {
     if values.len() < PAIRS_MIN {
         return 0.0;
     }
-    errors(confidence, values.len() - 1) * standard_error(values)
+    errors(CONFIDENCE, values.len() - 1) * standard_error(values)
 }
 
 impl Criteria {
@@ -217,7 +213,7 @@ impl Criteria {
             }
             let is_noisy =
                 miss > 0.0 && constraint.standing && constraint.objective.name == CLIENTS;
-            (miss - if is_noisy { chance(&own, OF_MANY_LOOKS) } else { 0.0 }).max(0.0)
+            (miss - if is_noisy { chance(&own) } else { 0.0 }).max(0.0)
         };
         goals.constraints.iter().enumerate().map(miss).collect()
     }
@@ -238,7 +234,7 @@ impl Criteria {
                     let kept = average(own.iter().map(|margin| f64::from(*margin <= 0.0)));
                     interval_of_cases(kept, own.len() as f64).1 < least
                 }
-                _ => misses[at] > chance(&own, CONFIDENCE),
+                _ => misses[at] > chance(&own),
             };
             if is_sure {
                 return Compliance::Missed;
@@ -264,7 +260,7 @@ impl Criteria {
         baseline: &Figures,
         candidate: &'f Figures,
     ) -> Cow<'f, Figures> {
-        if !self.allows_for_chance() {
+        if self.improves(ObjectiveKind::ClientLoss) || self.improves(ObjectiveKind::SloExcess) {
             return Cow::Borrowed(candidate);
         }
         let sure = |limit: Constraint| {
@@ -272,7 +268,7 @@ impl Criteria {
             let pairs = baseline.measurements.iter().zip(&candidate.measurements);
             let rises = Vec::from_iter(pairs.filter_map(|(old, new)| Some(new[at]? - old[at]?)));
             let [before, after] = [baseline, candidate].map(|side| limit.of(side));
-            (after - chance(&rises, OF_MANY_LOOKS)).max(before.min(after))
+            (after - chance(&rises)).max(before.min(after))
         };
         Cow::Owned(Figures {
             error_rate: sure(Constraint::ErrorRate),
@@ -280,17 +276,6 @@ impl Criteria {
             latency_p99: sure(Constraint::TailLatency),
             ..candidate.clone()
         })
-    }
-
-    fn allows_for_chance(&self) -> bool {
-        !self.improves(ObjectiveKind::ClientLoss) && !self.improves(ObjectiveKind::SloExcess)
-    }
-
-    /// Whether a candidate is beyond a limit that [chance may excuse](Criteria::beyond_chance).
-    pub(crate) fn is_in_doubt(&self, baseline: &Figures, candidate: &Figures) -> bool {
-        let noisy = [Constraint::ErrorRate, Constraint::AsyncCalls, Constraint::TailLatency];
-        let is_beyond = |limit| !self.trades(limit) && limit.violation(baseline, candidate) > 0.0;
-        self.allows_for_chance() && noisy.into_iter().any(is_beyond)
     }
 
     /// Whether a figure is an objective, or a part of one.

@@ -25,8 +25,6 @@ pub(crate) const REMEDY_PRICE: f64 = 0.01;
 /// The price of a second replica for single ones, where that is allowed. Twice as many pods have to remove a
 /// quarter of the loss; at the usual price they could never pay.
 const SECOND_REPLICAS_PRICE: f64 = 0.25;
-/// The price of exceeding a limit by no more than chance. It is not worth that risk for a small gain.
-const DOUBT_PRICE: f64 = 0.05;
 /// Constraints come before objectives (Deb 2000). So coming nearer to those that the baseline misses is
 /// worth more than any gain, and meeting them all is worth more than coming nearer.
 const NEARER_REWARD: f64 = 1e4;
@@ -95,8 +93,7 @@ impl Scoring {
         let costs = Constraint::ALL.into_iter().filter(|cost| !self.criteria.trades(*cost));
         let price = if self.criteria.is_bare { 0.0 } else { REMEDY_PRICE * size }
             + costs.map(|cost| self.price_of(cost, baseline, candidate)).sum::<f64>();
-        let doubt = if self.criteria.is_in_doubt(baseline, candidate) { DOUBT_PRICE } else { 0.0 };
-        self.gain(baseline, candidate) - price - doubt + self.repair(baseline, candidate)
+        self.gain(baseline, candidate) - price + self.repair(baseline, candidate)
     }
 
     /// The price of what a candidate adds to a cost.

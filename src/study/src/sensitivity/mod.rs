@@ -59,8 +59,10 @@ pub fn importance(blocks: &[Block], setting: usize) -> Option<Importance> {
     let (values, figures): (Vec<_>, Vec<_>) =
         ends.map(|(point, figure)| (point[setting], *figure)).unzip();
     Some(Importance {
-        first_order: jackknife(blocks, |blocks| first_order(blocks, setting))?,
-        total: jackknife(blocks, |blocks| total(blocks, setting))?,
+        first_order: jackknife(blocks, error_of_first_order(blocks, setting), |blocks| {
+            first_order(blocks, setting)
+        })?,
+        total: jackknife(blocks, 0.0, |blocks| total(blocks, setting))?,
         direction: values.iter().all(Option::is_some).then(|| direction(&values, &figures)),
     })
 }
@@ -77,11 +79,27 @@ fn variance(blocks: &[&Block]) -> f64 {
 /// The estimator of Saltelli et al. (table 2b): how much the second point's figure goes with what its
 /// value of the setting does to the first. Centred figures make it independent of their level.
 fn first_order(blocks: &[&Block], setting: usize) -> f64 {
+    average(products(blocks, setting)) / variance(blocks)
+}
+
+/// Its term for each block.
+fn products(blocks: &[&Block], setting: usize) -> Vec<f64> {
     let mixed = blocks.iter().flat_map(|block| block.mixed.iter().copied());
     let middle = average(independent(blocks).chain(mixed));
     let product =
         |block: &&Block| (block.ends[1].1 - middle) * (block.mixed[setting] - block.ends[0].1);
-    average(blocks.iter().map(product)) / variance(blocks)
+    blocks.iter().map(product).collect()
+}
+
+/// Its standard error if the blocks were drawn at random (the delta method).
+fn error_of_first_order(blocks: &[Block], setting: usize) -> f64 {
+    let blocks = Vec::from_iter(blocks);
+    let share = first_order(&blocks, setting);
+    let figures = centred(&Vec::from_iter(independent(&blocks)));
+    let terms = products(&blocks, setting).into_iter().zip(figures.chunks(2));
+    let residuals =
+        Vec::from_iter(terms.map(|(product, ends)| product - share * squares(ends) / 2.0));
+    squares(&residuals).sqrt() / (blocks.len() as f64 * variance(&blocks))
 }
 
 /// Jansen's estimator (1999): half the mean square of what a change of the setting alone does.
@@ -90,8 +108,9 @@ fn total(blocks: &[&Block], setting: usize) -> f64 {
     squares(&changes) / (2.0 * changes.len() as f64 * variance(blocks))
 }
 
-/// A statistic of all blocks, with the interval from leaving out each group of them.
-fn jackknife(blocks: &[Block], statistic: impl Fn(&[&Block]) -> f64) -> Option<Share> {
+/// A statistic of all blocks, with the interval from leaving out each group of them. Its standard
+/// error is taken as at least `least`.
+fn jackknife(blocks: &[Block], least: f64, statistic: impl Fn(&[&Block]) -> f64) -> Option<Share> {
     let without = |group: usize| {
         let kept = blocks.iter().enumerate().filter(|(at, _)| at * GROUPS / blocks.len() != group);
         statistic(&Vec::from_iter(kept.map(|(_, block)| block)))
@@ -100,8 +119,11 @@ fn jackknife(blocks: &[Block], statistic: impl Fn(&[&Block]) -> f64) -> Option<S
     let variance = squares(&centred(&others)) * (GROUPS - 1) as f64 / GROUPS as f64;
 
     // Where a single group holds all variance, the others say nothing.
-    let half =
-        if variance.is_finite() { errors(CONFIDENCE, GROUPS - 1) * variance.sqrt() } else { 1.0 };
+    let half = if variance.is_finite() {
+        errors(CONFIDENCE, GROUPS - 1) * variance.sqrt().max(least)
+    } else {
+        1.0
+    };
     let [low, high] = [estimate - half, estimate + half].map(|end| end.clamp(0.0, 1.0));
     estimate.is_finite().then_some(Share { estimate: estimate.clamp(0.0, 1.0), low, high })
 }
