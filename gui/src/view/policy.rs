@@ -43,7 +43,7 @@ pub struct Template {
 }
 
 /// All templates, the simplest first.
-pub const TEMPLATES: [Template; 7] = [
+pub const TEMPLATES: [Template; 8] = [
     Template { name: "detector", title: "Failure detector", decides: "when to suspect a host" },
     Template { name: "recovery", title: "Recovery", decides: "whether to restart, move or wait" },
     Template { name: "balancer", title: "Load balancer", decides: "which replica gets a call" },
@@ -51,6 +51,7 @@ pub const TEMPLATES: [Template; 7] = [
     Template { name: "codel", title: "CoDel", decides: "what to refuse, by queueing delay" },
     Template { name: "dagor", title: "DAGOR", decides: "what to refuse, by priority and user" },
     Template { name: "c3", title: "C3", decides: "which replica gets a call, by its feedback" },
+    Template { name: "controller", title: "Controller", decides: "how many replicas run" },
 ];
 
 impl Template {

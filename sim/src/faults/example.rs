@@ -148,6 +148,7 @@ pub(crate) fn service(name: &str, replicas: u32) -> Service {
         lease: None,
         fencing: false,
         autoscaler: None,
+        max_replicas: None,
     }
 }
 

@@ -150,6 +150,11 @@ impl<E: Copy> Scheduler<E> {
         self.halted = true;
     }
 
+    /// Ends the run after the event at hand, for a mistake in what the model was given.
+    pub fn abort(&mut self, mistake: Box<str>) {
+        self.fail(RunError::Aborted { mistake, now: self.now() });
+    }
+
     /// Events and set timers that have not been dispatched yet.
     pub fn pending(&self) -> usize {
         self.queue.len() - self.timers.stale()

@@ -48,9 +48,9 @@ impl Controller {
         Controller { min: settings.min.unwrap_or(replicas), settings, needed, earlier: Vec::new() }
     }
 
-    /// Changes the fewest replicas that it keeps.
-    pub(crate) fn set_min(&mut self, min: u32) {
-        self.min = min;
+    /// Changes the fewest replicas that it keeps. Returns the number before.
+    pub(crate) fn set_min(&mut self, min: u32) -> u32 {
+        std::mem::replace(&mut self.min, min)
     }
 
     /// The number of replicas from now on, given the usage of each present one.

@@ -209,6 +209,9 @@ impl<M: Machine> World<M> {
                 self.source_of(instance)
             }
         };
+        if !matches!(caller, Caller::Startup { .. }) {
+            self.control.call_began(service);
+        }
         if let Some(traffic) = &mut self.recorder.traffic {
             traffic.counts(started, source, service).calls += 1;
         }

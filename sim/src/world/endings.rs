@@ -77,6 +77,9 @@ impl<M: Machine> World<M> {
             let attempts = call.attempts;
             traffic.call_ended(kernel.now(), EndedCall { caller, callee, took, attempts, ending });
         }
+        if self.control.is_measuring() && call.counts() {
+            self.control.call_ended(call.service(), kernel.now() - call.started, ending);
+        }
         let blame = call.blame.unwrap_or(Blame::new(call.service(), Reason::Unstated));
         match call.caller {
             Caller::Client { load, client } => {

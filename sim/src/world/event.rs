@@ -105,6 +105,8 @@ pub enum Event {
     Publish(AgentId, NodeId),
     /// A round of the operator's tools.
     Operator,
+    /// A period of the controller ends.
+    Control,
     /// A row of the series is due.
     Sample,
 }
@@ -140,6 +142,7 @@ impl Event {
             Event::Publish(agent, node) => (26, u64::from(agent.0) | u64::from(node.0) << 32),
             Event::LateCheck(instance) => (27, u64::from(instance.0)),
             Event::MonitorHosts => (28, 0),
+            Event::Control => (29, 0),
             Event::Operator => (19, 0),
             Event::Sample => (15, 0),
             Event::HostChange(change) => (18, u64::from(change)),
@@ -176,6 +179,7 @@ impl Event {
             22 => "measurement of an autoscaler",
             23 => "decision of an autoscaler",
             27 => "late response to a probe",
+            29 => "call of a controller",
             _ => "unknown event",
         }
     }

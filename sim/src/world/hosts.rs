@@ -455,6 +455,7 @@ impl<M: Machine> World<M> {
             | Event::MonitorHosts
             | Event::Publish(..)
             | Event::Operator
+            | Event::Control
             | Event::Sample => None,
         };
         let waits = |state: &Node<M>| state.paused() && state.machine.is_some();

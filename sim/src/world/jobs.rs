@@ -76,7 +76,7 @@ pub(crate) struct Job {
     pub(super) released: Option<Instant>,
     /// The CPU limit of its replica does not let its work end before this.
     throttled_until: Instant,
-    /// CPU time of its work on its host, if an autoscaler measures that.
+    /// CPU time of its work on its host, if an autoscaler or a controller measures that.
     cpu: Duration,
     /// How long it waits after its work.
     wait: Duration,
@@ -270,7 +270,7 @@ impl<M: Machine> World<M> {
         let job = &mut self.jobs[key];
         job.wait = wait.saturating_add(in_burst);
         let on_host = || work.mul_f64(1.0 / self.scenario.cluster.hosts[place.node.index()].speed);
-        if service.autoscaler.is_some() {
+        if service.autoscaler.is_some() || self.control.is_measuring() {
             job.cpu = on_host();
         }
         if let Some(cores) = service.cpu_limit {
@@ -390,11 +390,15 @@ impl<M: Machine> World<M> {
                 break;
             }
             stage = call.stage;
+            let chance = match call.mode {
+                CallMode::Optional => self.control.dimmed(call.service, call.chance),
+                CallMode::Required | CallMode::Async => call.chance,
+            };
             let wanted = made < call.count
                 && if call.cache_step == Some(CacheStep::Fill) {
                     job.read != CachedRead::Idle
                 } else {
-                    made > 0 || self.streams.chance(CALLS, job.content, index as u64, call.chance)
+                    made > 0 || self.streams.chance(CALLS, job.content, index as u64, chance)
                 };
             if wanted {
                 if call.cache_step == Some(CacheStep::Lookup) {

@@ -151,7 +151,7 @@ impl<M: Machine> World<M> {
             .logging_to(&mut self.recorder.script, kernel.now());
         act(machine, &mut cx);
         if let Some(mistake) = cx.take_abort() {
-            kernel.fail(crate::kernel::RunError::Aborted { mistake, now: kernel.now() });
+            kernel.abort(mistake);
         }
 
         let spent = (cx.spent(), cx.spent_on_metrics());

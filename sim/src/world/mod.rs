@@ -17,6 +17,7 @@ mod caches;
 mod calls;
 mod clients;
 mod connections;
+mod control;
 mod dry_run;
 mod endings;
 mod event;
@@ -84,6 +85,7 @@ use crate::network::Network;
 use crate::services::placement::Placement;
 
 pub use calls::Ending;
+pub use control::{ControlLog, ControlState, Controller};
 pub use event::Event;
 pub use extrapolation::Mark;
 pub use footprint::{AttemptFailure, CallFootprint, ServiceFootprint};
@@ -143,6 +145,9 @@ pub struct World<M: Machine> {
     pub topology: Arc<Topology>,
     /// What has been recorded so far.
     pub recorder: Recorder,
+    /// What a controller keeps.
+    pub control_state: ControlState,
+    control: control::ControlLoop<M>,
     configuration: M::Configuration,
     directory: Arc<Directory>,
     streams: Streams,
@@ -219,6 +224,8 @@ impl<M: Machine> World<M> {
         let world = World {
             network: Network::new(&scenario.network, &topology),
             recorder: Recorder::new(setup.detail, &scenario),
+            control_state: ControlState::default(),
+            control: control::ControlLoop::idle(),
             nodes: Vec::new(),
             agents: Vec::new(),
             instances: Vec::new(),
@@ -329,6 +336,11 @@ impl<M: Machine> World<M> {
         self.nodes[node.index()].machine.as_ref()
     }
 
+    /// The configuration with which a node boots.
+    pub fn configuration(&self) -> &M::Configuration {
+        &self.configuration
+    }
+
     /// Gives every node another configuration, as an operator's reload would: machines that run are
     /// handed to `reload`, later ones boot with it.
     pub fn reconfigure(
@@ -340,6 +352,7 @@ impl<M: Machine> World<M> {
         for machine in self.nodes.iter_mut().filter_map(|node| node.machine.as_mut()) {
             reload(machine, &self.configuration);
         }
+        self.renew_overrides();
     }
 
     /// Ground truth: whether the host is up and not paused.
@@ -478,6 +491,7 @@ impl<M: Machine> Model for World<M> {
             Event::MonitorHosts => self.on_monitor_timer(kernel),
             Event::Reconcile(service) => self.reconcile(service, kernel),
             Event::Publish(agent, node) => self.publish_pod(agent, node, kernel),
+            Event::Control => self.end_period(kernel),
             Event::Sample => self.sample(kernel),
         }
     }

@@ -22,6 +22,8 @@ pub type Overrider<C> = fn(&Scenario, &C, &Document) -> Option<Arc<Scenario>>;
 pub(super) struct Overridden {
     /// By node. It is empty until a setting is pushed.
     scenarios: Vec<Option<Arc<Scenario>>>,
+    /// The documents from which they were made.
+    documents: Vec<Document>,
     /// The latest version that the replicas follow, and the numbers that they have yet to take.
     version: u64,
     replicas: Vec<u32>,
@@ -71,6 +73,8 @@ impl<M: Machine> World<M> {
         }
         overridden.scenarios.resize(nodes, None);
         overridden.scenarios[node.index()] = scenario;
+        overridden.documents.resize(nodes, Document::new());
+        overridden.documents[node.index()].clone_from(document);
 
         // An ingress that boots has the installed version for a moment.
         if node.index() != ingress.min(nodes - 1) || version <= overridden.version {
@@ -86,6 +90,13 @@ impl<M: Machine> World<M> {
             overridden.replicas = wanted;
         }
         overridden.has_scaled
+    }
+
+    /// Applies the nodes' versions to a scenario or a configuration that has changed.
+    pub(super) fn renew_overrides(&mut self) {
+        let Some(overrider) = self.overrider else { return };
+        let of_node = |document| overrider(&self.scenario, &self.configuration, document);
+        self.overridden.scenarios = self.overridden.documents.iter().map(of_node).collect();
     }
 
     /// Adds and removes the replicas that the latest version calls for.

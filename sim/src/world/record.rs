@@ -10,6 +10,7 @@ use hms_machine::{
 use hms_scenario::model::{Scenario, SloGoal};
 
 use super::calls::Ending;
+use super::control::ControlLog;
 use super::harm::{BUCKET, Harm};
 use super::latency_window::LatencyWindow;
 use super::operator::NoticeRow;
@@ -306,8 +307,10 @@ pub struct Recorder {
     pub notices: Vec<NoticeRow>,
     /// The alerts that nodes have sent to their receivers, in order.
     pub alerts: Vec<AlertRow>,
-    /// Replicas that autoscalers have added and removed, in order.
+    /// Replicas that were added and removed, in order.
     pub scalings: Vec<ScalingRow>,
+    /// What a controller has seen and done.
+    pub control: ControlLog,
     /// What the stack's script has decided, printed and recorded.
     pub script: ScriptLog,
     /// The releases that the control plane of a real system has made, in order.
@@ -439,6 +442,7 @@ impl Recorder {
             alerts: Vec::new(),
             script: ScriptLog::new(warmup),
             scalings: Vec::new(),
+            control: ControlLog::default(),
             updates: Vec::new(),
             deletions: Vec::new(),
             series: Vec::new(),

@@ -1,4 +1,5 @@
-//! Adds and removes spare replicas: for an autoscaler, by their CPU use, or for a push.
+//! Adds and removes spare replicas: for an autoscaler, by their CPU use, or for a push or a
+//! controller.
 //!
 //! An autoscaler runs outside the cluster and never fails. Like the operator it writes into the
 //! deployment; the nodes start and stop the processes.
@@ -28,7 +29,7 @@ use super::{Kernel, World};
 use crate::services::autoscaler::{Controller, Usage};
 use crate::services::placement::Placement;
 
-/// An autoscaler or a push has added or removed a replica.
+/// An autoscaler, a push or a controller has added or removed a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ScalingRow {
     /// True time.
@@ -47,6 +48,8 @@ pub(super) struct Scaler {
     controller: Controller,
     /// The replicas that the service can have; the first ones exist.
     slots: Vec<AgentId>,
+    /// Their CPU time until the last measurement.
+    cpu_used: Vec<Duration>,
     /// Measurements that have not reached the controller: cores by slot, of the replicas that were
     /// ready for the whole period.
     on_the_way: VecDeque<Vec<Option<f64>>>,
@@ -65,6 +68,7 @@ impl Scaler {
                     settings: settings.clone(),
                     controller: Controller::new(settings, model.replicas),
                     slots: placement.with_spares(service),
+                    cpu_used: vec![Duration::ZERO; placement.with_spares(service).len()],
                     on_the_way: VecDeque::new(),
                 })
             })
@@ -87,21 +91,35 @@ impl<M: Machine> World<M> {
 
     #[cold]
     pub(super) fn measure_usage(&mut self, position: u32, kernel: &mut Kernel) {
-        let Scaler { service, settings, slots, .. } = &self.scalers[position as usize];
-        // Throttled work is counted before it is done, and a cancelled request never does it.
-        let limit = self.scenario.services[service.index()].cpu_limit.unwrap_or(f64::INFINITY);
+        let Scaler { settings, slots, cpu_used, .. } = &self.scalers[position as usize];
         let Autoscaler { period, metrics_delay, .. } = *settings;
-        let mut cores = Vec::new();
-        for id in slots.clone() {
-            let serves = self.serves(id);
-            let agent = &mut self.agents[id.index()];
-            let used = std::mem::replace(&mut agent.cpu_used, Duration::ZERO);
-            let is_valid = serves && kernel.now() - agent.ready_at >= period;
-            cores.push(is_valid.then(|| (used.as_secs_f64() / period.as_secs_f64()).min(limit)));
-        }
-        self.scalers[position as usize].on_the_way.push_back(cores);
+        let total = |id: &AgentId| self.agents[id.index()].cpu_used;
+        let cores = |(id, before): (&AgentId, &Duration)| {
+            self.cores(*id, total(id) - *before, period, kernel.now())
+        };
+        let measured = slots.iter().zip(cpu_used).map(cores).collect();
+        let totals = slots.iter().map(total).collect();
+
+        let scaler = &mut self.scalers[position as usize];
+        scaler.cpu_used = totals;
+        scaler.on_the_way.push_back(measured);
         kernel.schedule_in(metrics_delay, Event::Scale(position));
         kernel.schedule_in(period, Event::MeasureUsage(position));
+    }
+
+    /// The cores that a replica has used in the period until now, if it was ready for all of it.
+    pub(super) fn cores(
+        &self,
+        agent: AgentId,
+        used: Duration,
+        period: Duration,
+        now: Instant,
+    ) -> Option<f64> {
+        // Throttled work is counted before it is done, and a cancelled request never does it.
+        let limit = self.scenario.services[self.service_of(agent).index()].cpu_limit;
+        let is_valid = self.serves(agent) && now - self.agents[agent.index()].ready_at >= period;
+        let cores = used.as_secs_f64() / period.as_secs_f64();
+        is_valid.then(|| cores.min(limit.unwrap_or(f64::INFINITY)))
     }
 
     /// A measurement has reached the controller.
@@ -117,14 +135,16 @@ impl<M: Machine> World<M> {
         self.resize(ServiceId::from_index(service), replicas as usize, kernel);
     }
 
-    /// Gives a service the replicas that a push has set. Under an autoscaler they are its minimum.
-    pub(super) fn set_replicas(&mut self, service: ServiceId, replicas: u32, kernel: &mut Kernel) {
-        let mut wanted = replicas as usize;
-        if let Some(scaler) = self.scalers.iter_mut().find(|scaler| scaler.service == service) {
-            scaler.controller.set_min(replicas);
-            wanted = wanted.max(self.directory.services[service.index()].agents.len());
-        }
-        self.resize(service, wanted, kernel);
+    /// Gives a service the replicas that a push or a controller has set. Under an autoscaler they
+    /// are its minimum. Returns the number that was set before.
+    pub fn set_replicas(&mut self, service: ServiceId, replicas: u32, kernel: &mut Kernel) -> u32 {
+        let present = self.directory.services[service.index()].agents.len() as u32;
+        let (before, wanted) = match self.scalers.iter_mut().find(|one| one.service == service) {
+            Some(scaler) => (scaler.controller.set_min(replicas), replicas.max(present)),
+            None => (present, replicas),
+        };
+        self.resize(service, wanted as usize, kernel);
+        before
     }
 
     fn resize(&mut self, service: ServiceId, replicas: usize, kernel: &mut Kernel) {
@@ -149,7 +169,7 @@ impl<M: Machine> World<M> {
         self.redeploy(kernel);
     }
 
-    fn usage(&self, agent: AgentId, cores: Option<f64>) -> Usage {
+    pub(super) fn usage(&self, agent: AgentId, cores: Option<f64>) -> Usage {
         let mut instances = self.agents[agent.index()].instances.iter();
         if self.serves(agent) {
             cores.map_or(Usage::Missing, Usage::Cores)
@@ -165,7 +185,7 @@ impl<M: Machine> World<M> {
     }
 
     /// Whether a process of the agent is ready on a host that works.
-    fn serves(&self, agent: AgentId) -> bool {
+    pub(super) fn serves(&self, agent: AgentId) -> bool {
         let mut instances = self.agents[agent.index()].instances.iter();
         instances.any(|id| self.instances[id.index()].ready() && self.works(self.node_of(*id)))
     }

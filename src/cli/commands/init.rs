@@ -24,7 +24,7 @@ Examples:
 Files that the template refers to are written beside the new one. Nothing is replaced without --force.";
 
 /// The examples of scripts, by name.
-const SCRIPTS: [(&str, &str); 7] = [
+const SCRIPTS: [(&str, &str); 8] = [
     ("detector", include_str!("../../../experiments/scripts/detector.rhai")),
     ("recovery", include_str!("../../../experiments/scripts/recovery.rhai")),
     ("balancer", include_str!("../../../experiments/scripts/balancer.rhai")),
@@ -32,6 +32,7 @@ const SCRIPTS: [(&str, &str); 7] = [
     ("dagor", include_str!("../../../experiments/scripts/dagor.rhai")),
     ("c3", include_str!("../../../experiments/scripts/c3.rhai")),
     ("circuit-breaker", include_str!("../../../experiments/scripts/circuit-breaker.rhai")),
+    ("controller", include_str!("../../../experiments/scripts/controller.rhai")),
 ];
 
 /// Characters of a summary that are listed; a line then fits a wide terminal.

@@ -78,7 +78,9 @@ enum KindName {
     Latency,
     /// The error rate over time, with each change of the configuration and its reason
     Learning,
-    /// One file of each; the learning curve only if the configuration changed
+    /// Load, replicas, dimmer and latency, as a script's controller saw them
+    Control,
+    /// One file of each; the last two only if the run has something to show there
     All,
 }
 
@@ -120,6 +122,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         KindName::Goodput => vec![Kind::Goodput],
         KindName::Latency => vec![Kind::Latency],
         KindName::Learning => vec![Kind::Learning],
+        KindName::Control => vec![Kind::Control],
         KindName::All => Kind::ALL.into_iter().filter(|kind| kind.suits(&run)).collect(),
     };
 

@@ -19,10 +19,26 @@ const SHOWN: usize = 24;
 /// Changes that the brief view lists.
 const SHOWN_BRIEF: usize = 4;
 
+/// The first actions of a controller.
+fn write_actions(text: &mut String, actions: &[(hms_machine::Instant, String)], listed: usize) {
+    if actions.is_empty() {
+        return;
+    }
+    let _ = writeln!(text, "{}", paint(Style::Strong, "Actions of the controller"));
+    for (at, action) in actions.iter().take(listed) {
+        let _ = writeln!(text, " {:>7}  {action}", clock(*at));
+    }
+    if actions.len() > listed {
+        let _ = writeln!(text, " … and {} more (all in the table changes)", actions.len() - listed);
+    }
+    text.push('\n');
+}
+
 /// Writes the history, and with details the figures, if anything was pushed or planned.
 pub(super) fn write(text: &mut String, scenario: &Scenario, outcome: &Outcome, view: View) {
     let listed = if view == View::Brief { SHOWN_BRIEF } else { SHOWN };
     write_releases(text, scenario, outcome, listed);
+    write_actions(text, &outcome.recorder.control.actions, listed);
     let Some(changes) =
         outcome.findings.changes.as_ref().filter(|changes| !changes.history.is_empty())
     else {

@@ -8,12 +8,9 @@
 //! **Contract.** An episode that always takes the stack's own choice is the plain run, event by
 //! event. An action leaves the episode as it is, so each one is a fork.
 
-use std::sync::Arc;
-
 use hms_machine::{AgentId, Cause, Instant, NodeId, Record, Rung};
 use hms_sim::kernel::{Limits, RunError};
-use hms_stack::Node;
-use hms_trial::{ClusterSimulation, Outcome, SeriesRow, TraceKind, TraceRow, Trial, stepping};
+use hms_trial::{ClusterSimulation, Outcome, SeriesRow, TraceKind, TraceRow, Trial, control, stepping};
 
 /// A recovery as the node that begins it sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -159,9 +156,9 @@ impl Episode {
             stack.ladder.rebuild_limit = limit(Rung::Rebuild);
             stack.ladder.skip_below = 0.0;
         }
-        world.model.reconfigure(Arc::new(stack), Node::reconfigure);
+        control::reconfigure(&mut world, stack);
         stepping::step(&mut world)?;
-        world.model.reconfigure(Arc::new(self.trial.stack.clone()), Node::reconfigure);
+        control::reconfigure(&mut world, self.trial.stack.clone());
         Ok(world)
     }
 }

@@ -121,6 +121,13 @@ pub(crate) fn fitting(
     // The reasons name what the file states, and not the faults of this seed's episode.
     let Scenario { faults, episodes, .. } = spec.parse_stated_scenario()?;
     reasons.extend(unsupported(&Scenario { faults, episodes, ..scenario.clone() }));
+    if spec.parse_stack()?.script_for(hms_stack::script::Decision::Control).is_some() {
+        reasons.push(
+            "script.file: only a simulation calls the function `control`; `hms run` would fit, or \
+             a script without it"
+                .to_owned(),
+        );
+    }
     reasons.extend(too_busy(&scenario, capacity));
     let setup = small.then(|| Setup::new(scenario, spec.seed));
     reasons.extend(setup.iter().flat_map(|setup| too_heavy(setup, limits, capacity)));

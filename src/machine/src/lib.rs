@@ -45,6 +45,7 @@ mod call;
 pub mod change;
 mod component;
 mod consensus;
+pub mod control;
 mod decimal;
 mod directory;
 pub mod distributions;

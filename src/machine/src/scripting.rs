@@ -45,15 +45,16 @@ pub struct Dequeued {
 pub struct Printed {
     /// True time.
     pub at: Instant,
-    /// The node that asked the script.
-    pub node: NodeId,
+    /// The node that asked the script; `None` for a controller.
+    pub node: Option<NodeId>,
     /// The line.
     pub text: String,
 }
 
 impl std::fmt::Display for Printed {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(out, "{:9.4} s  node {}  {}", self.at.as_secs_f64(), self.node.0, self.text)
+        let asker = self.node.map_or("control".to_owned(), |node| format!("node {}", node.0));
+        write!(out, "{:9.4} s  {asker}  {}", self.at.as_secs_f64(), self.text)
     }
 }
 

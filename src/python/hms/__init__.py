@@ -5,7 +5,7 @@
     run.objectives["availability"]
     run.table("incidents").to_polars()
 
-`hms.plots` (matplotlib) and `hms.cluster` (Ray) are imported by name.
+`hms.plots` (matplotlib), `hms.control` (Gymnasium) and `hms.cluster` (Ray) are imported by name.
 """
 
 import atexit

@@ -34,12 +34,14 @@ class Run:
         trace_hash: Hash over every event; equal runs have equal hashes on any machine.
         events: Number of events.
         objectives: Every objective by name, with times in seconds; None where there was nothing to measure.
+        figures: Those of a script, such as "script.utility", and those of each of several loads.
     """
 
     def __init__(self, native: _native.Run, *, replayable: bool = True) -> None:
         self._native, self._replayable = native, replayable
         self.name, self.seed, self.run_id, self.trace_hash, self.events = native.identity()
         self.objectives = dict(native.objectives())
+        self.figures = native.figures()
 
     def __repr__(self) -> str:
         return f"<hms.Run {self.name!r}, seed {self.seed}, {self.events} events, hash {self.trace_hash}>"
@@ -58,12 +60,14 @@ class Run:
             "outages",
             "alerts",
             "changes",
+            "control",
+            "figures",
         ],
     ) -> Table:
         """One of its tables."""
         return Table(self._native.table(name))
 
-    def plot(self, kind: Literal["timeline", "goodput", "latency", "learning"] = "timeline") -> Picture:
+    def plot(self, kind: Literal["timeline", "goodput", "latency", "learning", "control"] = "timeline") -> Picture:
         """One of the charts of `hms plot`."""
         return Picture(self._native, kind)
 

@@ -7,6 +7,7 @@ mod benchmark;
 mod campaigns;
 mod charts;
 mod command;
+mod control;
 mod episode;
 mod errors;
 mod export;
@@ -30,6 +31,7 @@ mod _native {
         campaigns::{confirm, evolve, sweep},
         charts::charts,
         command::{clean_up, command, simulator_version},
+        control::ControlledRun,
         episode::Episode,
         export::export_settings,
         import::{ModelCheck, import_system},

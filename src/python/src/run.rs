@@ -77,6 +77,10 @@ impl Run {
             .collect()
     }
 
+    fn figures(&self) -> std::collections::BTreeMap<String, f64> {
+        self.outcome.further_figures(self.inputs.scenario())
+    }
+
     fn table(&self, py: Python<'_>, name: &str) -> PyResult<Table> {
         let table = table::of_run(name)?;
         Ok(py.detach(|| hms_results::frame(table, &self.inputs, &self.outcome).into()))

@@ -24,6 +24,8 @@ listed! {
         Observe,
         /// Whether and when a caller tries again.
         Retry,
+        /// What a controller outside the cluster changes at the end of a period.
+        Control,
     }
 }
 
@@ -45,6 +47,7 @@ impl Decision {
             Decision::Permit => "permit",
             Decision::Observe => "observe",
             Decision::Retry => "retry",
+            Decision::Control => "control",
         }
     }
 }

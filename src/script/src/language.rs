@@ -60,6 +60,7 @@ pub(crate) static FOR_DECISIONS: LazyLock<Engine> = LazyLock::new(|| {
     let mut engine = engine();
     engine.set_strict_variables(true);
     output::register(&mut engine);
+    crate::control::register(&mut engine);
     engine.on_var(|name, offset, context| {
         look_up(name, offset, || Invocation::of(context.tag()).constants.get(name))
     });

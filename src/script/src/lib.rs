@@ -8,6 +8,7 @@
 
 mod asking;
 mod call_path;
+mod control;
 mod decisions;
 mod error;
 mod invocation;

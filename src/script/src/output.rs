@@ -71,7 +71,7 @@ pub(crate) fn register(engine: &mut Engine) {
 }
 
 /// Ends a call of `function`, and moves what it has told into the log.
-pub(crate) fn flush(function: &str, log: Option<(&mut ScriptLog, Instant, NodeId)>) {
+pub(crate) fn flush(function: &str, log: Option<(&mut ScriptLog, Instant, Option<NodeId>)>) {
     PENDING.with_borrow_mut(|pending| {
         let Some((log, at, node)) = log else { return pending.clear() };
         log.count(function);

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use hms_machine::sorted::SortedSet;
 use rhai::{AST, Dynamic, Scope};
 
+use crate::control::{PERIOD, period_of};
 use crate::invocation::Constants;
 use crate::language::{FOR_DECISIONS, FOR_DECLARATIONS};
 use crate::output::{FIGURES_MAX, Unnamed};
@@ -62,6 +63,7 @@ impl Program {
             FOR_DECISIONS.compile_with_scope(&scope, &program.source).map_err(of_syntax)?;
         program.constants = program.find_constants(&scope)?;
         program.find_decisions(&tokens)?;
+        program.check_period(&program.constants)?;
         Ok(program)
     }
 
@@ -100,7 +102,17 @@ impl Program {
         parameters: Vec<(Parameter, Number)>,
     ) -> Result<Constants, ScriptError> {
         let computed = self.find_constants(&self.run_top(&parameters)?)?;
-        Ok(Constants { parameters, ..computed })
+        let constants = Constants { parameters, ..computed };
+        self.check_period(&constants).map(|()| constants)
+    }
+
+    fn check_period(&self, constants: &Constants) -> Result<(), ScriptError> {
+        match period_of(constants) {
+            Err(cause) if self.decisions.contains(&Decision::Control) => {
+                Err(self.error_at("const", PERIOD, &cause))
+            }
+            _ => Ok(()),
+        }
     }
 
     fn find_constants(&self, scope: &Scope<'_>) -> Result<Constants, ScriptError> {

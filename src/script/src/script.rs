@@ -30,13 +30,19 @@ pub struct Script {
 /// What the node that asks brings to one decision.
 pub struct Asker<'a> {
     draw: Draw,
-    log: Option<(&'a mut ScriptLog, Instant, NodeId)>,
+    log: Option<(&'a mut ScriptLog, Instant, Option<NodeId>)>,
 }
 
 impl<'a> Asker<'a> {
     /// The node of a context, with the next draw for this purpose.
     pub fn of<M>(cx: &'a mut Context<'_, M>, purpose: Purpose) -> Asker<'a> {
-        Asker { draw: cx.draw(purpose), log: cx.script_log() }
+        let draw = cx.draw(purpose);
+        Asker { draw, log: cx.script_log().map(|(log, at, node)| (log, at, Some(node))) }
+    }
+
+    /// The driver itself, which asks a controller.
+    pub fn outside(draw: Draw, log: &'a mut ScriptLog, now: Instant) -> Asker<'a> {
+        Asker { draw, log: Some((log, now, None)) }
     }
 }
 
@@ -109,6 +115,10 @@ impl Script {
             Arc::new(computed.unwrap_or(Constants { parameters, ..Constants::default() }));
     }
 
+    pub(crate) fn constants(&self) -> &Constants {
+        &self.constants
+    }
+
     fn has_text_of(&self, other: &Script) -> bool {
         Arc::ptr_eq(&self.program, &other.program) || self.source() == other.source()
     }
@@ -155,6 +165,11 @@ impl Script {
             return Err(self.mistake_of(decision, &cause));
         }
         Ok(result)
+    }
+
+    /// A mistake in one of its lines.
+    pub fn mistake_at(&self, line: usize, cause: &str) -> ScriptError {
+        ScriptError::new(self.name(), line, cause)
     }
 
     /// A mistake of a whole function. `cause` follows its name.

@@ -1,7 +1,7 @@
 //! A user's script as a part of the configuration. Each component asks it in place of its own
 //! rule.
 
-pub use hms_script::{Decision, PREFIX, Script, ScriptError};
+pub use hms_script::{Asker, Decision, PREFIX, Script, ScriptError, State};
 use hms_script::{Number, Parameter};
 
 use crate::{Scale, Tunable, Value, Visitor};

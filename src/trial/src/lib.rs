@@ -18,6 +18,7 @@
 
 pub mod canary;
 pub mod checkers;
+pub mod control;
 mod cost;
 mod diagnosis;
 mod entries;
@@ -229,7 +230,13 @@ impl Trial {
 
     /// The cluster at time zero.
     pub fn simulation(&self) -> ClusterSimulation {
-        self.simulation_with(self.stack.clone())
+        self.controlled(self.stack.clone())
+    }
+
+    fn controlled(&self, stack: Configuration) -> ClusterSimulation {
+        let mut simulation = self.simulation_with(stack);
+        control::connect(&mut simulation);
+        simulation
     }
 
     fn simulation_with(&self, stack: Configuration) -> ClusterSimulation {
@@ -298,7 +305,7 @@ impl Trial {
         let mut stack = self.stack.clone();
         stack.history.enabled &=
             stack.rollout.enabled && self.faults().iter().any(|fault| fault.kind.push().is_some());
-        let mut simulation = self.simulation_with(stack);
+        let mut simulation = self.controlled(stack);
         let should_stop = &mut |now, events| !show(now, events);
         if self.ends_when_settled {
             settling::run(&mut simulation, &self.scenario, &limits, should_stop)?;

@@ -2,6 +2,7 @@
 
 mod call_scripts;
 mod committed;
+mod controllers;
 mod counter_cases;
 mod detection;
 mod laws;

@@ -14,7 +14,6 @@ mod series;
 mod tests;
 
 use std::path::Path;
-use std::sync::Arc;
 
 use hms_inputs::{InputError, Inputs};
 use hms_machine::{Duration, Instant};
@@ -24,7 +23,6 @@ use hms_metrics::{Kind, Registry, Store, exposition};
 use hms_results::replay::{Watch, stored_inputs};
 use hms_results::{Build, ResultsError};
 use hms_sim::kernel::{Limits, RunError};
-use hms_stack::Node;
 use hms_stack::metrics::Metric;
 use hms_trial::{ClusterSimulation, Progress, Trial, stepping};
 use serde::Serialize;
@@ -157,7 +155,7 @@ impl RunMetrics {
         let trial = counting(session.inputs());
         let mut simulation = stepping::copy(session.seek(session.begins())?);
         if trial.stack != *session.inputs().stack() {
-            simulation.model.reconfigure(Arc::new(trial.stack.clone()), Node::reconfigure);
+            hms_trial::control::reconfigure(&mut simulation, trial.stack.clone());
         }
         read(&trial, &mut simulation, Sampling::default(), watch)
     }

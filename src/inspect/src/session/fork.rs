@@ -12,7 +12,7 @@ use hms_scenario::model::{Deployment, Proxy, Scenario};
 use hms_sim::faults::{Schedule, ScheduledFault, Victims};
 use hms_sim::kernel::RunError;
 use hms_sim::world::Event;
-use hms_stack::{Configuration, Node, is_read_at_boot};
+use hms_stack::{Configuration, is_read_at_boot};
 use hms_trial::ClusterSimulation;
 use thiserror::Error;
 
@@ -125,10 +125,8 @@ impl Session {
             let drawn = inputs.trial().scenario;
             running.services.clone_from(&drawn.services);
             running.loads.clone_from(&drawn.loads);
-            simulation.model.reconfigure(
-                Arc::new(hms_trial::effective_stack(&drawn, stack)),
-                Node::reconfigure,
-            );
+            let stack = hms_trial::effective_stack(&drawn, stack);
+            hms_trial::control::reconfigure(&mut simulation, stack);
         }
         Ok(Recording::of(inputs, simulation))
     }
@@ -286,6 +284,33 @@ mod tests {
         assert!(forked.trace == chronicle.trace, "the trace");
         assert_eq!(forked.objectives, chronicle.objectives);
         assert_eq!(forked.traffic.unwrap().rows, chronicle.traffic.unwrap().rows);
+    }
+
+    #[test]
+    fn a_fork_keeps_what_a_controller_has_set_and_remembers() {
+        let text = "const period = 3.0;
+            fn control(system) {
+                if system.first { this.calls = 0; set(\"retry.attempts\", 1); }
+                this.calls += 1;
+                for service in system.services {
+                    set_replicas(service, if this.calls % 3 == 0 { service.min_replicas } else { service.max_replicas });
+                }
+            }";
+        let script = hms_stack::script::Script::compile("mine.rhai", text, hms_scenario::parse_time);
+        let stack = Configuration { script: script.ok(), ..fixture::inputs(1).stack().clone() };
+        let inputs = fixture::inputs(1).with_stack(stack.clone());
+        let (chronicle, mut session) = Session::again(&inputs, 20, &mut |_, _| true).unwrap();
+        assert!(chronicle.picture.actions.iter().any(|action| action.at > AT.as_secs_f64()));
+
+        let again = Fork { scenario: None, stack: Some(stack) };
+        let forked = finished(session.fork(&chronicle, AT, &again).unwrap());
+        assert_eq!((forked.hash, &forked.picture), (chronicle.hash, &chronicle.picture));
+
+        // A fork can take the controller away, and bring one.
+        let without = Fork { scenario: None, stack: Some(fixture::inputs(1).stack().clone()) };
+        let actions = finished(session.fork(&chronicle, AT, &without).unwrap()).picture.actions;
+        assert!(!actions.is_empty() && actions.iter().all(|action| action.at < AT.as_secs_f64()));
+        assert_eq!(fork(&again).unwrap().picture.actions[0].at, 13.0);
     }
 
     #[test]

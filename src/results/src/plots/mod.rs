@@ -9,6 +9,7 @@ mod axes;
 mod bars;
 mod canvas;
 mod chart;
+mod controller;
 mod curves;
 mod elections;
 mod fonts;
@@ -35,7 +36,7 @@ pub use elections::{ElectionCurve, ElectionPoint, draw_elections};
 pub use fonts::unreadable_in_png;
 pub use learning::LearningCurve;
 pub use model_check::{ModelRow, ModelSide, draw_model_check};
-pub use run::{Change, Curve, Fault, Interval, Run};
+pub use run::{Change, ControlledService, Curve, Fault, Interval, Period, Run};
 
 listed! {
     /// A chart.
@@ -50,6 +51,8 @@ listed! {
         Latency = "latency",
         /// The error rate over time, with each change of the configuration and its reason.
         Learning = "learning",
+        /// Load, replicas, dimmer and latency, as a controller saw them.
+        Control = "control",
     }
 }
 
@@ -77,7 +80,11 @@ pub enum Tone {
 impl Kind {
     /// Whether it has anything to show of a run that the others do not.
     pub fn suits(self, run: &Run) -> bool {
-        self != Kind::Learning || run.changes.iter().any(Change::was_tried)
+        match self {
+            Kind::Timeline | Kind::Goodput | Kind::Latency => true,
+            Kind::Learning => run.changes.iter().any(Change::was_tried),
+            Kind::Control => !run.controlled.is_empty(),
+        }
     }
 }
 
@@ -89,6 +96,7 @@ pub fn draw(kind: Kind, format: Format, tone: Tone, run: &Run) -> Vec<u8> {
         Kind::Goodput => goodput::draw(run, &theme),
         Kind::Latency => latency::draw(run, &theme),
         Kind::Learning => learning::draw(run, &theme),
+        Kind::Control => controller::draw(run, &theme),
     };
     print(&canvas, format)
 }

@@ -29,11 +29,43 @@ pub struct Run {
     pub availability: Option<f64>,
     /// Pushes and plans, in order of time.
     pub changes: Vec<Change>,
+    /// The actions of a controller, in order of time.
+    pub actions: Vec<Change>,
+    /// What it has seen of each service; empty without a controller.
+    pub controlled: Vec<ControlledService>,
     /// The series of the same seed without the optimizer; empty before [`Run::add_control`].
     pub control: Vec<Interval>,
 }
 
-/// A push, or a plan of the optimizer.
+/// What a controller has seen of a service.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ControlledService {
+    /// Its name.
+    pub name: String,
+    /// In order of time.
+    pub periods: Vec<Period>,
+}
+
+/// A period of a controller, for one service.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Period {
+    /// Its beginning.
+    pub from: f64,
+    /// Its end.
+    pub to: f64,
+    /// Calls per second.
+    pub rate: f64,
+    /// Their mean latency, s; zero if none ended.
+    pub latency: f64,
+    /// The replicas that were wanted.
+    pub replicas: f64,
+    /// Those that were ready at its end.
+    pub ready: f64,
+    /// The dimmer, if the service has one.
+    pub dimmer: Option<f64>,
+}
+
+/// A push, a plan of the optimizer, or an action of a controller.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Change {
     /// When it was pushed or planned.
@@ -116,7 +148,10 @@ impl Run {
         let mut run = Run::from_tables(&|table| results.table(table))?;
         run.warmup = warmup.as_secs_f64();
         if results.has(Table::Changes) {
-            run.changes = changes(&results.table(Table::Changes)?);
+            (run.actions, run.changes) = changes(&results.table(Table::Changes)?);
+        }
+        if results.has(Table::Control) {
+            run.controlled = controlled(&results.table(Table::Control)?);
         }
         Ok(run)
     }
@@ -125,8 +160,10 @@ impl Run {
     pub fn of(inputs: &Inputs, outcome: &Outcome) -> Run {
         let made = Run::from_tables(&|table| Ok(frame(table, inputs, outcome)));
         let made = made.expect("frames that were just made have their columns");
-        let changes = changes(&frame(Table::Changes, inputs, outcome));
-        Run { warmup: inputs.scenario().run.warmup.as_secs_f64(), changes, ..made }
+        let (actions, changes) = changes(&frame(Table::Changes, inputs, outcome));
+        let controlled = controlled(&frame(Table::Control, inputs, outcome));
+        let warmup = inputs.scenario().run.warmup.as_secs_f64();
+        Run { warmup, changes, actions, controlled, ..made }
     }
 
     /// Simulates the `trial` of this run without its optimizer, if it has one.
@@ -171,6 +208,8 @@ impl Run {
             curves: curves(&table(Table::Latencies)?),
             availability: floats(&runs, "availability").pop().flatten(),
             changes: Vec::new(),
+            actions: Vec::new(),
+            controlled: Vec::new(),
             control: Vec::new(),
         })
     }
@@ -251,7 +290,28 @@ fn faults(incidents: &DataFrame) -> Vec<Fault> {
     .collect()
 }
 
-fn changes(table: &DataFrame) -> Vec<Change> {
+fn controlled(table: &DataFrame) -> Vec<ControlledService> {
+    let [ends, rates, latencies, dimmers] =
+        ["time_s", "rate", "latency_s", "dimmer"].map(|column| floats(table, column));
+    let [replicas, ready] = ["replicas", "ready"].map(|column| integers(table, column));
+    // Each period has a row for every service, in the same order.
+    let count = ends.iter().take_while(|end| **end == ends[0]).count();
+    let period = |row: usize| Period {
+        from: row.checked_sub(count).and_then(|before| ends[before]).unwrap_or_default(),
+        to: ends[row].unwrap_or_default(),
+        rate: rates[row].unwrap_or_default(),
+        latency: latencies[row].unwrap_or_default(),
+        replicas: replicas[row].unwrap_or_default() as f64,
+        ready: ready[row].unwrap_or_default() as f64,
+        dimmer: dimmers[row],
+    };
+    let names = texts(table, "service").into_iter().take(count).enumerate();
+    let periods = |first| (first..ends.len()).step_by(count).map(period).collect();
+    names.map(|(first, name)| ControlledService { name, periods: periods(first) }).collect()
+}
+
+/// The actions of a controller, and all other changes.
+fn changes(table: &DataFrame) -> (Vec<Change>, Vec<Change>) {
     let (times, applied) = (seconds(table, "time_ns"), floats(table, "applied_s"));
     let rows = texts(table, "state").into_iter().zip(texts(table, "reason")).enumerate();
     let change = |(row, (state, reason)): (usize, (String, String))| Change {
@@ -260,7 +320,7 @@ fn changes(table: &DataFrame) -> Vec<Change> {
         reason,
         applied: applied[row],
     };
-    rows.map(change).collect()
+    rows.map(change).partition(|change| change.state == crate::run_folder::SET)
 }
 
 fn intervals(series: &DataFrame) -> Vec<Interval> {

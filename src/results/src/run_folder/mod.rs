@@ -37,6 +37,7 @@ mod tests;
 
 pub use columns::{Columns, Note};
 pub use error::ResultsError;
+pub(crate) use frames::SET;
 pub use frames::events as trace_frame;
 pub use frames::frame;
 pub use integrity::{check_table, digest as file_digest};

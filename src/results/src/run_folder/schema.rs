@@ -37,8 +37,12 @@ listed! {
         Outages = "outages",
         /// The alerts that nodes have sent to their receivers.
         Alerts = "alerts",
-        /// The changes of configuration, and the plans of the optimizer.
+        /// The changes of configuration, the plans of the optimizer, and a controller's actions.
         Changes = "changes",
+        /// What a controller has seen of each service in each period.
+        Control = "control",
+        /// The figures of a script, and those of each of several loads.
+        Figures = "figures",
     }
 }
 
@@ -345,17 +349,42 @@ const ALERTS: &[ColumnDefinition] = columns! {
 
 const CHANGES: &[ColumnDefinition] = columns! {
     "run_id" Text "" always "The run.";
-    "time_ns" Integer "ns" always "When it was pushed or planned.";
+    "time_ns" Integer "ns" always "When it was pushed, planned or set.";
     "time_s" Float "s" always "The same in seconds.";
-    "change" Id "" always "Its number in the table of events.";
-    "name" Text "" always "The name of the push, or `optimizer`.";
-    "state" Text "" maybe "Its last step, such as kept, refused, finished or rolled back.";
+    "change" Id "" always "Its number in the table of events. A controller's actions, which are not \
+        there, are numbered from 0.";
+    "name" Text "" always "The name of the push, `optimizer` or `controller`.";
+    "state" Text "" maybe "Its last step, such as kept, refused, finished or rolled back; `set` \
+        for a controller's action.";
     "reason" Text "" always "What it changes and why, or why a plan changes nothing; then why it \
         was refused or rolled back.";
     "applied_s" Float "s" maybe "Of a change that stayed: when all nodes had it.";
     "error_rate_before" Float "" maybe "Of such a change: the share of failed requests since the \
         one before it, or since the warm-up.";
     "error_rate_after" Float "" maybe "The same until the next one, or until the end.";
+};
+
+const CONTROL: &[ColumnDefinition] = columns! {
+    "run_id" Text "" always "The run.";
+    "time_ns" Integer "ns" always "End of the period.";
+    "time_s" Float "s" always "The same in seconds.";
+    "service" Text "" always "Name of the service.";
+    "rate" Float "1/s" always "Calls to it that began in the period, without retries.";
+    "latency_s" Float "s" always "Mean time of those that ended, as their callers saw it; 0 if none did.";
+    "latency_p99_s" Float "s" always "Their 99th percentile (at most 1 % too high).";
+    "errors" Float "" always "The share of them that failed.";
+    "utilization" Float "" always "Mean cores used by the replicas that were ready for the whole period.";
+    "replicas" Integer "count" always "Replicas that were wanted in the period.";
+    "ready" Integer "count" always "Those that took requests at its end.";
+    "starting" Integer "count" always "Those that were starting then.";
+    "dimmer" Float "" maybe "Factor on the chance of optional calls to it in the period; null \
+        without such calls.";
+};
+
+const FIGURES: &[ColumnDefinition] = columns! {
+    "run_id" Text "" always "The run.";
+    "figure" Text "" always "Its name, such as `script.utility` or `load.users.client_loss`.";
+    "value" Float "" always "Its value. A figure without one has no row.";
 };
 
 impl Table {
@@ -394,8 +423,13 @@ impl Table {
                  failed than usual, whatever the cause."
             }
             Table::Changes => {
-                "One row per push, and per plan of the optimizer. With the series it makes the \
-                 learning curve."
+                "One row per push, per plan of the optimizer, and per action of a controller that \
+                 has changed something. With the series it makes the learning curve."
+            }
+            Table::Control => "One row per period of a controller and service: what it has seen.",
+            Table::Figures => {
+                "One row per figure that only some runs have: those of a script, and those of \
+                 each of several loads."
             }
             Table::Alerts => {
                 "One row each time that a node tells a receiver of an alert or of its end. Several \
@@ -420,7 +454,8 @@ impl Table {
             Table::Reasons => &["run_id", "subject", "service", "reason"],
             Table::Slos => &["run_id"],
             Table::Outages => &["run_id", "start_ns"],
-            Table::Alerts | Table::Changes => &["run_id", "time_ns"],
+            Table::Alerts | Table::Changes | Table::Control => &["run_id", "time_ns"],
+            Table::Figures => &["run_id", "figure"],
         }
     }
 
@@ -447,6 +482,8 @@ impl Table {
             Table::Outages => OUTAGES.to_vec(),
             Table::Alerts => ALERTS.to_vec(),
             Table::Changes => CHANGES.to_vec(),
+            Table::Control => CONTROL.to_vec(),
+            Table::Figures => FIGURES.to_vec(),
         }
     }
 

@@ -22,6 +22,11 @@ pub struct Service {
     #[serde(default = "defaults::replicas")]
     #[schemars(range(min = 1, max = limits::REPLICAS_MAX))]
     pub replicas: u32,
+    /// Most replicas that a script's controller may set. Default: `replicas`, or the `max` of its
+    /// autoscaler.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = limits::REPLICAS_MAX))]
+    pub max_replicas: Option<u32>,
     /// Nodes for the replicas, by number or name; a rack, zone or region stands for all its nodes.
     /// Replica k runs on the k-th node, starting again at the end of the list. Default: replicas
     /// are spread over the zones, and over the nodes of each zone, after those of the previous

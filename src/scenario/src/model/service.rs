@@ -18,6 +18,8 @@ pub struct Service {
     pub backend: Option<String>,
     /// Number of agents, at least 1.
     pub replicas: u32,
+    /// Most agents that a controller may set; see [`Service::most_replicas`].
+    pub max_replicas: Option<u32>,
     /// The number that the scenario states, if an override has changed it. Placement starts from
     /// this number, so that all other replicas stay where they are.
     pub resized_from: Option<u32>,
@@ -109,8 +111,16 @@ impl Service {
     /// The most replicas that it can have at a time. An override can raise `replicas` above the
     /// maximum of the autoscaler.
     pub fn most_replicas(&self) -> u32 {
-        let scaled = self.autoscaler.as_ref().map_or(0, |autoscaler| autoscaler.max);
-        self.replicas.max(scaled).max(self.server.deployment.pushed_replicas)
+        let scaled = self.autoscaler.as_ref().map(|autoscaler| autoscaler.max);
+        let limit = scaled.or(self.max_replicas).unwrap_or(0);
+        self.replicas.max(limit).max(self.server.deployment.pushed_replicas)
+    }
+
+    /// The numbers of replicas that a controller may set. An external service keeps its own, and so
+    /// does one with a journal.
+    pub fn controlled_replicas(&self) -> std::ops::RangeInclusive<u32> {
+        let can_scale = !self.external && self.journal.is_none();
+        if can_scale { 1..=self.most_replicas() } else { self.replicas..=self.replicas }
     }
 
     /// The calls of all its operations.

@@ -19,6 +19,26 @@ const TARGET_MIN: f64 = 0.01;
 const TARGET_MAX: f64 = 10.0;
 
 impl Resolver<'_> {
+    pub(super) fn check_max_replicas(&mut self, service: &file::Service, place: &Place) {
+        let Some(max) = service.max_replicas else { return };
+        for (is_set, cause, key) in [
+            (service.external, "an external service does not scale", "external"),
+            (service.journal.is_some(), "a service with state does not scale", "journal"),
+            (service.autoscaler.is_some(), "the autoscaler has a `max` of its own", "autoscaler"),
+        ] {
+            if is_set {
+                let help = format!("remove `max_replicas` or `{key}`");
+                self.blame(place, Problem::new("", cause).help(help));
+            }
+        }
+        if max < service.replicas {
+            let problem = Problem::new("", format!("`{max}` is below the replicas at the start"))
+                .expected(format!("at least {}, the service's `replicas`", service.replicas))
+                .help("raise `max_replicas`, or lower `replicas`");
+            self.blame(place, problem);
+        }
+    }
+
     pub(super) fn autoscaler(
         &mut self,
         service: &file::Service,

@@ -48,9 +48,10 @@ impl Resolver<'_> {
                 let message = format!("{agents} replicas up to this service are too many");
                 let problem = Problem::new("", message)
                     .expected(format!("at most {} of all services together", limits::AGENTS_MAX));
-                let place = match service.autoscaler {
-                    Some(_) => place.index(index).key("autoscaler").key("max"),
-                    None => place.index(index).key("replicas"),
+                let place = match (&service.autoscaler, service.max_replicas) {
+                    (Some(_), _) => place.index(index).key("autoscaler").key("max"),
+                    (None, Some(_)) => place.index(index).key("max_replicas"),
+                    (None, None) => place.index(index).key("replicas"),
                 };
                 self.blame(&place, problem);
                 break;
@@ -112,10 +113,12 @@ impl Resolver<'_> {
         place: &Place,
     ) -> model::Service {
         let autoscaler = self.autoscaler(&service, &place.key("autoscaler"));
+        self.check_max_replicas(&service, &place.key("max_replicas"));
         let server = self.server(&service, place);
         let file::Service {
             name,
             replicas,
+            max_replicas,
             nodes,
             workers,
             queue,
@@ -232,6 +235,7 @@ impl Resolver<'_> {
             cpu_limit,
             external,
             autoscaler,
+            max_replicas,
             lease: lease.map(|lease| self.lease(lease, external, &place.key("lease"))),
             fencing,
             server,

@@ -162,6 +162,12 @@ impl Changes {
         Some(is_other)
     }
 
+    /// The configuration of the node's version on top of another installed one.
+    pub(crate) fn reinstall(&mut self, installed: &Arc<Configuration>) -> Configuration {
+        self.installed = Arc::clone(installed);
+        document::apply(installed, self.store.document_of(self.node))
+    }
+
     /// The configuration of the node's version. The observers are told that it applies.
     pub(crate) fn apply<M>(&self, cx: &mut Context<'_, M>) -> Configuration {
         let Changes { installed, store, .. } = self;

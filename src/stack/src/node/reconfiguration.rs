@@ -9,6 +9,17 @@ use super::{Node, with_contract};
 use crate::configuration::Configuration;
 
 impl Node {
+    /// Replaces the configuration with which it has booted. Pushed values stay on top of it.
+    pub fn reinstall(&mut self, installed: &Arc<Configuration>) {
+        match &mut self.changes {
+            Some(changes) => {
+                let with_pushed = Arc::new(changes.reinstall(installed));
+                self.reconfigure(&with_pushed);
+            }
+            None => self.reconfigure(installed),
+        }
+    }
+
     /// Changes the configuration. Decisions follow the new one from now on, except for the parameters
     /// that [are read at boot](crate::is_read_at_boot).
     pub fn reconfigure(&mut self, configuration: &Arc<Configuration>) {

@@ -63,6 +63,7 @@ impl Size {
             || scenario.services.len() > SERVICES_SAMPLED;
 
         !is_own_stack
+            && !has_controller(inputs)
             && Thinning::suits(scenario)
             && can_shrink
             && weight * estimate(inputs).events >= EVENTS_MIN
@@ -99,6 +100,10 @@ impl Size {
 
     /// What is run, and by how much it is thinned.
     pub(super) fn trial(self, inputs: &Inputs) -> (Trial, Thinning) {
+        if has_controller(inputs) {
+            return (inputs.trial(), Thinning::NONE);
+        }
+
         let trial = Trial { ends_when_settled: self != Size::Whole, ..inputs.trial() };
         let trial = match self.extent() {
             Extent::All => trial,
@@ -134,4 +139,10 @@ impl Size {
         let setup = setup.unwrap_or_default().as_secs_f64();
         setup + (began.elapsed().as_secs_f64() - setup) / share
     }
+}
+
+/// A controller sees all services and their rates, and may act at any time. So no part of its run
+/// stands for the whole.
+fn has_controller(inputs: &Inputs) -> bool {
+    hms_trial::control::period(inputs.stack()).is_some()
 }

@@ -173,9 +173,11 @@ impl Saturated<'_> {
             ((row.replicas as usize) < *before).then_some((row.at, ()))
         });
         let held = held_clause(self.evidence, self.service, *at);
+        let has_acted = outcome.recorder.control.actions.iter().any(|(acted, _)| acted == at);
+        let scaler = if has_acted { "controller" } else { "autoscaler" };
         self.suspect(Mechanism::ShrinkingAutoscaler, moments, |_, ()| {
             format!(
-                "The autoscaler shrank {} from {from} replicas to {to} by {}{held}, which left too \
+                "The {scaler} shrank {} from {from} replicas to {to} by {}{held}, which left too \
                  few workers.",
                 self.name,
                 clock(*at)

@@ -175,6 +175,7 @@ fn reachable(links: &[Vec<usize>], mut open: Vec<usize>) -> Vec<bool> {
 fn leave_idle(service: &mut Service) {
     service.external = true;
     service.autoscaler = None;
+    service.max_replicas = None;
     service.server.deployment = Deployment::default();
     service.needs.clear();
     service.readiness_needs.clear();

@@ -331,6 +331,7 @@ fn update_service(service: &mut Service, index: usize, evidence: &Evidence) {
         autoscaler.min = Some(fewest.min(replicas));
     }
     if replicas != service.replicas {
+        service.max_replicas = Some(most);
         service.resize(replicas.clamp(1, most));
     }
 }

@@ -216,9 +216,15 @@ pub(crate) fn with_resolved(
     stack: Configuration,
     overrides: Overrides,
 ) -> Configuration {
+    let stack = Configuration { overrides, resolver: hms_stack::Resolving(None), ..stack };
     let can_change = stack.rollout.enabled || stack.optimizer.enabled;
-    let names = can_change.then(|| Arc::new(pushed::Names::of(scenario)) as _);
-    Configuration { overrides, resolver: hms_stack::Resolving(names), ..stack }
+    if can_change { with_names(scenario, stack) } else { stack }
+}
+
+/// The stack, able to resolve the overrides that it gets while it runs.
+pub(crate) fn with_names(scenario: &Scenario, mut stack: Configuration) -> Configuration {
+    stack.resolver.0.get_or_insert_with(|| Arc::new(pushed::Names::of(scenario)));
+    stack
 }
 
 /// The settings of all calls and services by their ids; `None` if they are those of the stack.

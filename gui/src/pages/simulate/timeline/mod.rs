@@ -73,8 +73,9 @@ impl TimelineView {
     /// The choice between the incidents and the steps of rollouts.
     fn choice_ui(&mut self, ui: &mut Ui, run: &RunView, commands: &mut Vec<Command>) {
         let incidents = format!("Incidents ({})", run.chronicle.episodes.len() + run.pushes.len());
+        let changes = if run.chronicle.picture.actions.is_empty() { "Rollouts" } else { "Changes" };
         ui.horizontal(|ui| {
-            for (title, shows_rollouts) in [(incidents.as_str(), false), ("Rollouts", true)] {
+            for (title, shows_rollouts) in [(incidents.as_str(), false), (changes, true)] {
                 if tab(ui, title, self.shows_rollouts == shows_rollouts).clicked() {
                     self.shows_rollouts = shows_rollouts;
                 }

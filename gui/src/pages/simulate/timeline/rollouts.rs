@@ -1,9 +1,9 @@
-//! The changes of configuration within a run, step by step.
+//! The changes of configuration within a run, step by step, and the actions of a controller.
 
 use egui::Ui;
 use egui_extras::Column;
 use hms_machine::change::{ChangeId, ChangeRecord, ChangeStep, Objection};
-use hms_machine::{Instant, Record};
+use hms_machine::{Duration, Instant, Record};
 use hms_trial::{TraceKind, TraceRow};
 
 use crate::command::Command;
@@ -16,7 +16,7 @@ use crate::widgets::table::{heading, table};
 /// Titles and meanings of the columns.
 const HEADINGS: [(&str, &str); 5] = [
     ("at", "Simulated time. A click goes to this instant."),
-    ("change", "The push of the scenario, or a proposal of the stack's optimizer."),
+    ("change", "The push of the scenario, a proposal of the optimizer, or a controller's action."),
     ("version", "The version of the configuration that the step concerns."),
     ("step", "What the leader did."),
     ("because", "The evidence against the change. `hms run` prints the figures."),
@@ -27,13 +27,20 @@ const HEADINGS: [(&str, &str); 5] = [
 pub(super) struct RolloutsPart {
     /// The run that was shown last, and its steps.
     run: Option<RunId>,
-    steps: Vec<(Instant, ChangeRecord)>,
+    steps: Vec<(Instant, [String; 4])>,
 }
 
 impl RolloutsPart {
     pub(super) fn ui(&mut self, ui: &mut Ui, run: &RunView, commands: &mut Vec<Command>) {
         if self.run.replace(run.id) != Some(run.id) {
-            self.steps = run.chronicle.trace.iter().filter_map(step).collect();
+            let steps = run.chronicle.trace.iter().filter_map(step);
+            let steps = steps.map(|(at, record)| (at, texts(run, record)));
+            let actions = run.chronicle.picture.actions.iter().map(|action| {
+                let texts = [action.reason.as_str(), "", "set by the controller", ""];
+                (Instant::ZERO + Duration::from_secs_f64(action.at), texts.map(str::to_owned))
+            });
+            self.steps = steps.chain(actions).collect();
+            self.steps.sort_by_key(|(at, _)| *at);
         }
         if self.steps.is_empty() {
             return absence(
@@ -47,7 +54,7 @@ impl RolloutsPart {
             .auto_shrink(false)
             .column(Column::initial(80.0))
             .column(Column::initial(260.0).clip(true).resizable(true))
-            .columns(Column::initial(100.0), 2)
+            .columns(Column::initial(140.0), 2)
             .column(Column::remainder().clip(true))
             .header(20.0, |mut header| {
                 for (title, help) in HEADINGS {
@@ -56,17 +63,12 @@ impl RolloutsPart {
             })
             .body(|body| {
                 body.rows(18.0, self.steps.len(), |mut row| {
-                    let (at, record) = self.steps[row.index()];
+                    let (at, texts) = &self.steps[row.index()];
+                    let at = *at;
                     row.col(|ui| {
                         commands.extend(ui.link(clock(at)).clicked().then_some(Command::Seek(at)))
                     });
-                    let because = record.objection.map_or("", Objection::name);
-                    for text in [
-                        name(run, record.change).as_str(),
-                        &record.version.to_string(),
-                        record.step.name(),
-                        because,
-                    ] {
+                    for text in texts {
                         row.col(|ui| _ = ui.label(text));
                     }
                 });
@@ -78,6 +80,16 @@ impl RolloutsPart {
 fn step(row: &TraceRow) -> Option<(Instant, ChangeRecord)> {
     let TraceKind::Stack { record: Record::Change(record), .. } = row.kind else { return None };
     (record.step != ChangeStep::Applied).then_some((row.at, record))
+}
+
+/// The columns after the time.
+fn texts(run: &RunView, record: ChangeRecord) -> [String; 4] {
+    [
+        name(run, record.change),
+        record.version.to_string(),
+        record.step.name().to_owned(),
+        record.objection.map_or("", Objection::name).to_owned(),
+    ]
 }
 
 /// A push has the number of its fault.

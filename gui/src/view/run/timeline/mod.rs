@@ -1,6 +1,7 @@
 //! Arranges the trace in lanes: faults by kind, hosts, agents, beliefs of nodes, leaders, breakers.
 
 mod conditions;
+mod controller;
 mod leaders;
 mod rollouts;
 
@@ -207,6 +208,7 @@ pub(super) fn lanes(chronicle: &Chronicle) -> Vec<Lane> {
     let busy = |lane: &Lane| lane.events() > 0;
     faults
         .chain(Some(tracks.rollouts.lane(length)).filter(busy))
+        .chain(controller::lanes(&chronicle.picture.controlled, length))
         .chain(nodes)
         .chain(agents)
         .chain(levels.filter(busy))
