@@ -5,6 +5,7 @@ mod action;
 mod advise;
 mod bench;
 mod bookshop;
+mod brownout;
 mod candidates;
 mod changes;
 mod cluster;

@@ -14,7 +14,16 @@ fn with_example(name: &str) -> Bench {
 
 #[test]
 fn each_example_runs_and_is_replayed_without_its_file() {
-    for name in ["detector", "recovery", "balancer", "codel", "dagor", "c3", "circuit-breaker", "controller"] {
+    for name in [
+        "detector",
+        "recovery",
+        "balancer",
+        "codel",
+        "dagor",
+        "c3",
+        "circuit-breaker",
+        "controller",
+    ] {
         let bench = with_example(name);
         line(&bench, "check mine.toml").ok();
         line(&bench, "run small.toml --stack mine.toml --out run").ok();

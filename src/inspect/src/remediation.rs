@@ -10,7 +10,9 @@
 
 use hms_machine::{AgentId, Cause, Instant, NodeId, Record, Rung};
 use hms_sim::kernel::{Limits, RunError};
-use hms_trial::{ClusterSimulation, Outcome, SeriesRow, TraceKind, TraceRow, Trial, control, stepping};
+use hms_trial::{
+    ClusterSimulation, Outcome, SeriesRow, TraceKind, TraceRow, Trial, control, stepping,
+};
 
 /// A recovery as the node that begins it sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -100,7 +100,9 @@ pub(crate) fn period_of(constants: &Constants) -> Result<Duration, String> {
     let Some(stated) = constants.get(PERIOD) else { return Ok(DEFAULT_PERIOD) };
     time(&stated).filter(|period| PERIODS.contains(period)).ok_or_else(|| {
         let [low, high] = [PERIODS.start(), PERIODS.end()].map(|end| end.as_secs_f64());
-        format!("`{PERIOD}` is {stated:?}: give the seconds between two calls, from {low} to {high}")
+        format!(
+            "`{PERIOD}` is {stated:?}: give the seconds between two calls, from {low} to {high}"
+        )
     })
 }
 

@@ -13,7 +13,8 @@ use super::committed::committed;
 
 const AUTOSCALER: &str = include_str!("../../../experiments/scripts/controller.rhai");
 const STACKS: [&str; 7] = ["off", "default", "full", "kubernetes", "istio", "nginx", "haproxy"];
-const FAULTS: &str = "{ kind = 'hang', at = '8s', for = '4s', target = { service = 'api', replica = 0 } },
+const FAULTS: &str =
+    "{ kind = 'hang', at = '8s', for = '4s', target = { service = 'api', replica = 0 } },
     { kind = 'crash', at = '15s', for = '5s', target = { node = 1 } }";
 
 fn scripted(stack: &str, text: &str) -> Configuration {
@@ -47,7 +48,9 @@ fn shop(faults: &str, stack: Configuration) -> Trial {
 
 /// A controller of the shop that does this once, after ten seconds.
 fn once(stack: &str, body: &str) -> Configuration {
-    let text = format!("const period = 2.0;\nfn control(system) {{\nif system.now == 10.0 {{\n{body}\n}} }}");
+    let text = format!(
+        "const period = 2.0;\nfn control(system) {{\nif system.now == 10.0 {{\n{body}\n}} }}"
+    );
     scripted(stack, &text)
 }
 
@@ -63,7 +66,8 @@ fn actions(outcome: &Outcome) -> Vec<&str> {
 
 #[test]
 fn a_controller_that_does_nothing_changes_no_figure_under_any_stack() {
-    let repeats = "for one in system.services { set_replicas(one, one.replicas); } set_dimmer(\"ads\", 1);";
+    let repeats =
+        "for one in system.services { set_replicas(one, one.replicas); } set_dimmer(\"ads\", 1);";
     for stack in STACKS {
         let plain = shop(FAULTS, committed(stack)).run().unwrap();
         for body in ["", repeats] {
@@ -81,7 +85,7 @@ fn the_example_sets_the_replicas_of_the_built_in_autoscaler() {
     let model = |scaling: &str| {
         format!(
             "version = 1
-            run = {{ duration = '12min', running = true }}
+            run = {{ duration = '725s', running = true }}
             cluster = {{ nodes = 4 }}
             service = [{{ name = 'api', replicas = 2, workers = 8, startup = '20s', {scaling}, \
                 work = {{ kind = 'exponential', mean = '150ms' }} }}]
@@ -99,7 +103,11 @@ fn the_example_sets_the_replicas_of_the_built_in_autoscaler() {
         let run = |text: &str, stack| trial(text, stack, seed).run().unwrap().recorder.scalings;
         let expected = run(&built_in, committed(stack));
         assert!(expected.len() > 5 && expected.iter().any(|row| !row.exists), "{expected:?}");
-        assert_eq!(run(&model("max_replicas = 9"), scripted(stack, AUTOSCALER)), expected, "{stack}");
+        assert_eq!(
+            run(&model("max_replicas = 9"), scripted(stack, AUTOSCALER)),
+            expected,
+            "{stack}"
+        );
 
         let lower = [("script.target", Value::Real(0.4))].into();
         let other = scripted(stack, AUTOSCALER).with_settings(&lower);
@@ -150,7 +158,8 @@ fn the_dimmer_multiplies_the_chance_of_optional_calls() {
 fn settings_reach_calls_and_nodes_under_any_stack_and_outlast_a_push_and_a_boot() {
     let faults = "{ kind = 'crash', at = '11s', for = '1s', target = { node = 0 } },
         { kind = 'push', at = '12s', set = { 'breaker.open' = '3s' } }";
-    for (stack, faults) in STACKS.map(|stack| (stack, "")).into_iter().chain([("default", faults)]) {
+    for (stack, faults) in STACKS.map(|stack| (stack, "")).into_iter().chain([("default", faults)])
+    {
         // No call of 10 ms ends in time.
         let hasty = "set(\"timeout[from=web, to=api]\", 0.005);";
         let outcome = shop(faults, once(stack, hasty)).run().unwrap();
@@ -161,8 +170,9 @@ fn settings_reach_calls_and_nodes_under_any_stack_and_outlast_a_push_and_a_boot(
 
     let flaky = "{ kind = 'errors', at = '3s', share = 0.05, target.service = 'web' }";
     let outcome = shop(flaky, once("default", "set(\"retry.attempts\", 1);")).run().unwrap();
-    assert_eq!(actions(&outcome), ["retry.attempts: 3 → 1"]);
-    let errors = |seconds: [f64; 3]| seconds.map(|at| seen(&outcome, 0, at).errors).iter().sum::<f64>();
+    assert_eq!(actions(&outcome), ["retry.attempts: 10 → 1"]);
+    let errors =
+        |seconds: [f64; 3]| seconds.map(|at| seen(&outcome, 0, at).errors).iter().sum::<f64>();
     assert!(errors([6.0, 8.0, 10.0]) < 0.02 && errors([12.0, 14.0, 16.0]) > 0.08);
 }
 
@@ -170,7 +180,7 @@ fn settings_reach_calls_and_nodes_under_any_stack_and_outlast_a_push_and_a_boot(
 fn a_mistake_names_its_line_its_cause_and_the_time() {
     for (body, cause) in [
         ("system.services.apo.rate;", "no service `apo`"),
-        ("set_replicas(\"apo\", 2);", "did you mean `api`"),
+        ("set_replicas(\"apo\", 2);", "one of web, api, ads, db"),
         ("set_replicas(\"api\", 5);", "raise its `max_replicas`"),
         ("set_replicas(\"api\", 0);", "1 to 4 replicas, not 0"),
         ("set_replicas(\"api\", 2.5);", "not 2.5"),

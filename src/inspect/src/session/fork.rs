@@ -296,7 +296,8 @@ mod tests {
                     set_replicas(service, if this.calls % 3 == 0 { service.min_replicas } else { service.max_replicas });
                 }
             }";
-        let script = hms_stack::script::Script::compile("mine.rhai", text, hms_scenario::parse_time);
+        let script =
+            hms_stack::script::Script::compile("mine.rhai", text, hms_scenario::parse_time);
         let stack = Configuration { script: script.ok(), ..fixture::inputs(1).stack().clone() };
         let inputs = fixture::inputs(1).with_stack(stack.clone());
         let (chronicle, mut session) = Session::again(&inputs, 20, &mut |_, _| true).unwrap();

@@ -37,7 +37,9 @@ impl Quantity {
     fn title(self) -> &'static str {
         match self {
             Quantity::Load => "calls per second",
-            Quantity::Replicas => "replicas: wanted (line), and ready at the end of a period (area)",
+            Quantity::Replicas => {
+                "replicas: wanted (line), and ready at the end of a period (area)"
+            }
             Quantity::Dimmer => "dimmer: share of the optional calls that are made",
             Quantity::Latency => "mean latency",
         }
@@ -64,8 +66,15 @@ impl Quantity {
 
 pub(super) fn draw(run: &Run, theme: &Theme) -> Canvas {
     let services = shown_services(run);
+    // An entry is there for its load and its latency.
+    let has_line = |quantity, service: &ControlledService| {
+        matches!(quantity, Quantity::Load | Quantity::Latency)
+            || changes(service) > 0
+            || services.len() == 1
+    };
     let values = |quantity: Quantity| {
-        let periods = services.iter().flat_map(|service| &service.periods);
+        let services = services.iter().filter(move |service| has_line(quantity, service));
+        let periods = services.flat_map(|service| &service.periods);
         periods.filter_map(move |period| quantity.of(period))
     };
     let all = [Quantity::Load, Quantity::Replicas, Quantity::Dimmer, Quantity::Latency];
@@ -94,27 +103,32 @@ pub(super) fn draw(run: &Run, theme: &Theme) -> Canvas {
         panel.draw_across(&mut canvas, theme, &time.ticks(), title.as_deref());
         panel.draw_up(&mut canvas, theme, &ticks, quantity.title());
         shade_faults(&mut canvas, theme, run, &panel);
-        for (service, color) in services.iter().zip(LOADS) {
-            draw_service(&mut canvas, &panel, *quantity, &service.periods, color);
+        // The one that has changed most often lies on top.
+        for (service, color) in services.iter().zip(LOADS).rev() {
+            if has_line(*quantity, service) {
+                draw_service(&mut canvas, &panel, *quantity, &service.periods, color);
+            }
         }
         panel.draw_frame(&mut canvas, theme);
     }
     canvas
 }
 
-/// The services whose replicas or dimmer have changed most often, one for each colour. If none has
-/// changed, the first ones.
+/// How often the replicas or the dimmer of a service have changed.
+fn changes(service: &ControlledService) -> usize {
+    let set = |period: &Period| (period.replicas, period.dimmer);
+    service.periods.array_windows().filter(|[one, next]| set(one) != set(next)).count()
+}
+
+/// One service for each colour: those that have changed most often, and the first entry.
 fn shown_services(run: &Run) -> Vec<&ControlledService> {
-    let changes = |service: &ControlledService| {
-        let set = |period: &Period| (period.replicas, period.dimmer);
-        service.periods.array_windows().filter(|[one, next]| set(one) != set(next)).count()
-    };
-    let mut services = Vec::from_iter(&run.controlled);
-    if services.iter().any(|service| changes(service) > 0) {
-        services.retain(|service| changes(service) > 0);
-    }
+    let mut services = Vec::from_iter(run.controlled.iter().filter(|one| changes(one) > 0));
     services.sort_by_cached_key(|service| std::cmp::Reverse(changes(service)));
     services.truncate(LOADS.len());
+    if !services.iter().any(|service| service.is_entry) {
+        services.truncate(LOADS.len() - 1);
+        services.extend(run.controlled.iter().find(|service| service.is_entry));
+    }
     services
 }
 

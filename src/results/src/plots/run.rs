@@ -42,6 +42,8 @@ pub struct Run {
 pub struct ControlledService {
     /// Its name.
     pub name: String,
+    /// Whether clients send their requests to it.
+    pub is_entry: bool,
     /// In order of time.
     pub periods: Vec<Period>,
 }
@@ -307,7 +309,12 @@ fn controlled(table: &DataFrame) -> Vec<ControlledService> {
     };
     let names = texts(table, "service").into_iter().take(count).enumerate();
     let periods = |first| (first..ends.len()).step_by(count).map(period).collect();
-    names.map(|(first, name)| ControlledService { name, periods: periods(first) }).collect()
+    let entries = table.column("entry").and_then(|column| column.bool()).expect(CHECKED);
+    let service = |(first, name)| {
+        let is_entry = entries.get(first) == Some(true);
+        ControlledService { name, is_entry, periods: periods(first) }
+    };
+    names.map(service).collect()
 }
 
 /// The actions of a controller, and all other changes.

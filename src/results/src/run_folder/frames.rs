@@ -1,7 +1,6 @@
 //! Converts rows of a run to polars frames, column by column, according to the schema.
 
 use hms_inputs::Inputs;
-use hms_trial::control::has_dimmer;
 use hms_machine::sort::SharedSort;
 use hms_machine::{
     AlertSubject, BreakerState, CallOutcome, Cause, Component, Duration, Exit, Instant, Level,
@@ -9,6 +8,7 @@ use hms_machine::{
 };
 use hms_scenario::model::{Run, Slo};
 use hms_trial::checkers::changes::{Change, Periods};
+use hms_trial::control::has_dimmer;
 use hms_trial::{
     AlertRow, CauseKind, DetectionKind, Incident, LoadRecord, Outage, OutageCause, Outcome,
     SeriesRow, TraceKind, TraceRow,
@@ -485,6 +485,8 @@ fn control(run_id: &str, inputs: &Inputs, outcome: &Outcome) -> DataFrame {
     frame.integers("time_ns", times().map(Instant::as_nanos));
     frame.floats("time_s", times().map(Instant::as_secs_f64));
     frame.texts("service", rows().map(|(index, _)| scenario.services[index].name.as_str()));
+    let is_entry = |index| scenario.loads.iter().any(|load| load.service.index() == index);
+    frame.flags("entry", rows().map(|(index, _)| is_entry(index)));
     frame.floats("rate", metrics().map(|one| one.rate));
     frame.floats("latency_s", metrics().map(|one| seconds(one.latency)));
     frame.floats("latency_p99_s", metrics().map(|one| seconds(one.latency_p99)));

@@ -369,6 +369,7 @@ const CONTROL: &[ColumnDefinition] = columns! {
     "time_ns" Integer "ns" always "End of the period.";
     "time_s" Float "s" always "The same in seconds.";
     "service" Text "" always "Name of the service.";
+    "entry" Flag "" always "Whether clients send their requests to it.";
     "rate" Float "1/s" always "Calls to it that began in the period, without retries.";
     "latency_s" Float "s" always "Mean time of those that ended, as their callers saw it; 0 if none did.";
     "latency_p99_s" Float "s" always "Their 99th percentile (at most 1 % too high).";

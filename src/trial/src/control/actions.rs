@@ -47,7 +47,9 @@ pub(super) fn carry_out(
     let scenario = Arc::clone(&world.scenario);
     let mut checked = Checked::default();
     for (position, action) in actions.iter().enumerate() {
-        checked.add(action, position, &scenario).map_err(|cause| Mistake { action: position, cause })?;
+        checked
+            .add(action, position, &scenario)
+            .map_err(|cause| Mistake { action: position, cause })?;
     }
 
     let mut done = change_settings(checked.settings, world, kernel)?;
@@ -107,13 +109,10 @@ fn put<K: PartialEq, V>(entries: &mut Vec<(K, V)>, key: K, value: V) {
 fn service_named(scenario: &Scenario, name: &str) -> Result<ServiceId, String> {
     let names = || scenario.services.iter().map(|service| service.name.as_str());
     let position = names().position(|known| known == name).map(ServiceId::from_index);
-    position.ok_or_else(|| unknown("service", name, names()))
-}
-
-fn unknown<'a>(what: &str, name: &str, known: impl Iterator<Item = &'a str>) -> String {
-    let problem = Problem::new("", format!("there is no {what} `{name}`")).nearest(name, known);
-    let advice = problem.help.or(problem.expected.map(|expected| format!("expected {expected}")));
-    format!("{}: {}", problem.message, advice.unwrap_or_else(|| "check its spelling".to_owned()))
+    position.ok_or_else(|| {
+        let names = Vec::from_iter(names()).join(", ");
+        format!("there is no service `{name}`: name one of {names:.200}")
+    })
 }
 
 fn replicas(scenario: &Scenario, id: ServiceId, count: f64) -> Result<u32, String> {
@@ -148,7 +147,10 @@ fn typed(name: &str, given: &Setting) -> Result<Setting, String> {
                  shedding.target[service=web]"
             ));
         }
-        return Err(unknown("setting", name, settings::TUNABLES.iter().map(|known| known.name)));
+        let known = settings::TUNABLES.iter().map(|known| known.name);
+        let help = Problem::new("", "").nearest(name, known).help;
+        let help = help.unwrap_or_else(|| "`hms schema stack --toml` lists all".to_owned());
+        return Err(format!("there is no setting `{name}`: {help}"));
     };
     if bare == name && document::parameter(&Configuration::default(), name).is_none() {
         return Err(format!("`{name}` needs a scope, as in {name}[from=web,to=orders]"));
@@ -170,7 +172,9 @@ fn typed(name: &str, given: &Setting) -> Result<Setting, String> {
         _ => None,
     };
     let value = value.filter(|value| tunable.admits(*value));
-    value.map(document::setting).ok_or_else(|| format!("`{name}` takes {}, not {given}", range(&tunable)))
+    value
+        .map(document::setting)
+        .ok_or_else(|| format!("`{name}` takes {}, not {given}", range(&tunable)))
 }
 
 fn range(tunable: &Tunable) -> String {
