@@ -11,6 +11,7 @@ use hms_machine::change::Document;
 use hms_machine::control::{Observation, ServiceMetrics};
 use hms_machine::statistics::ratio;
 use hms_machine::{Draw, Duration, Instant, Machine, NodeId, Purpose, Ratio, ServiceId};
+use hms_scenario::model::{Call, CallMode, Scenario};
 
 use super::calls::Ending;
 use super::event::Event;
@@ -101,11 +102,24 @@ impl<M: Machine> ControlLoop<M> {
         meter.latencies.add(took);
     }
 
-    /// The chance of an optional call to a service.
+    /// The chance of a call under a dimmer, if one applies.
     #[inline]
-    pub(super) fn dimmed(&self, service: ServiceId, stated: Ratio) -> Ratio {
-        let dimmer = self.dimmers.get(service.index());
-        dimmer.map_or(stated, |dimmer| Ratio::new(dimmer * stated.get()).expect("both are shares"))
+    pub(super) fn dimmed(&self, call: &Call) -> Option<Ratio> {
+        let dimmer = self.dimmers.get(call.service.index())?;
+        let chance = Ratio::new(dimmer * call.chance.get()).expect("both are shares");
+        (call.mode == CallMode::Optional).then_some(chance)
+    }
+
+    /// The scenario with the chances that the dimmers give its calls.
+    pub(super) fn dimmed_scenario(&self, mut scenario: Arc<Scenario>) -> Arc<Scenario> {
+        if !self.dimmers.is_empty() {
+            let services = Arc::make_mut(&mut scenario).services.iter_mut();
+            let operations = services.flat_map(|service| &mut service.operations);
+            for call in operations.flat_map(|operation| &mut operation.calls) {
+                call.chance = self.dimmed(call).unwrap_or(call.chance);
+            }
+        }
+        scenario
     }
 
     fn dimmer(&self, service: ServiceId) -> f64 {

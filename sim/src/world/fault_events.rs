@@ -22,12 +22,13 @@ impl<M: Machine> World<M> {
     /// Handles [`Event::FaultBegins`]: records the fault, schedules its end and injects it.
     #[cold]
     pub(super) fn begin_fault(&mut self, id: FaultId, kernel: &mut Kernel) {
-        let schedule = Arc::clone(&self.schedule);
-        let fault = &schedule.faults[id.0 as usize];
         // A fork of the run has postponed the fault, and left this stale event in the queue.
-        if fault.start > kernel.now() {
+        if self.schedule.get(id).start > kernel.now() {
             return;
         }
+        self.aim_at_present_replica(id);
+        let schedule = Arc::clone(&self.schedule);
+        let fault = schedule.get(id);
 
         // The incident tracker needs this row before the rows of the fault's effects.
         self.record(kernel, TraceKind::FaultBegan(id));

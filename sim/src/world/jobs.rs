@@ -390,16 +390,24 @@ impl<M: Machine> World<M> {
                 break;
             }
             stage = call.stage;
-            let chance = match call.mode {
-                CallMode::Optional => self.control.dimmed(call.service, call.chance),
-                CallMode::Required | CallMode::Async => call.chance,
-            };
-            let wanted = made < call.count
+            let content = job.content;
+            let happens = |chance| self.streams.chance(CALLS, content, index as u64, chance);
+            let mut wanted = made < call.count
                 && if call.cache_step == Some(CacheStep::Fill) {
                     job.read != CachedRead::Idle
                 } else {
-                    made > 0 || self.streams.chance(CALLS, job.content, index as u64, chance)
+                    made > 0 || happens(call.chance)
                 };
+            if let Some(chance) = self.control.dimmed(call)
+                && wanted
+                && made == 0
+                && !happens(chance)
+            {
+                // The response lacks a part, as if the call had failed.
+                job.blame.get_or_insert(Blame::new(call.service, Reason::Dimmed));
+                job.degraded = true;
+                wanted = false;
+            }
             if wanted {
                 if call.cache_step == Some(CacheStep::Lookup) {
                     job.read = CachedRead::Asking;

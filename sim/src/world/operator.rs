@@ -147,7 +147,8 @@ impl<M: Machine> World<M> {
     fn make_plan(&mut self, leader: NodeId, request: &PlanRequest, seed: Seed, now: Instant) {
         let briefing = self.machine(leader).and_then(M::briefing);
         let (Some(planner), Some(briefing)) = (self.planner, briefing) else { return };
-        let plan = planner(&self.scenario, &self.configuration, request, briefing, seed);
+        let scenario = self.control.dimmed_scenario(self.scenario.clone());
+        let plan = planner(&scenario, &self.configuration, request, briefing, seed);
         self.recorder.planning_cpu += plan.cpu;
         let ready_at = now.saturating_add(plan.cpu.saturating_sub(ROUND));
         self.operator.plans.push((leader, ready_at, plan));

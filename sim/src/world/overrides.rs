@@ -24,11 +24,12 @@ pub(super) struct Overridden {
     scenarios: Vec<Option<Arc<Scenario>>>,
     /// The documents from which they were made.
     documents: Vec<Document>,
-    /// The latest version that the replicas follow, and the numbers that they have yet to take.
+    /// The latest version that the replicas follow, and its numbers; empty for the installed ones.
     version: u64,
     replicas: Vec<u32>,
-    /// Whether any version has had other replicas than the installed one.
-    has_scaled: bool,
+    /// The numbers that it has changed, and that services have yet to take. Others keep theirs,
+    /// which may be a controller's.
+    due: Vec<(ServiceId, u32)>,
 }
 
 impl Overridden {
@@ -84,12 +85,17 @@ impl<M: Machine> World<M> {
             scenario.services.iter().map(|service| service.fewest_replicas()).collect()
         };
         let wanted = replicas(overridden.at(node).unwrap_or(&self.scenario));
-        overridden.has_scaled |= wanted != replicas(&self.scenario);
-        overridden.version = version;
-        if overridden.has_scaled {
-            overridden.replicas = wanted;
+        let mut before = std::mem::replace(&mut overridden.replicas, wanted);
+        if before.is_empty() {
+            before = replicas(&self.scenario);
         }
-        overridden.has_scaled
+        overridden.version = version;
+        for (service, (before, wanted)) in before.iter().zip(&overridden.replicas).enumerate() {
+            if before != wanted {
+                overridden.due.push((ServiceId::from_index(service), *wanted));
+            }
+        }
+        !overridden.due.is_empty()
     }
 
     /// Applies the nodes' versions to a scenario or a configuration that has changed.
@@ -101,9 +107,8 @@ impl<M: Machine> World<M> {
 
     /// Adds and removes the replicas that the latest version calls for.
     pub(super) fn follow_replicas(&mut self, kernel: &mut Kernel) {
-        for (service, replicas) in std::mem::take(&mut self.overridden.replicas).iter().enumerate()
-        {
-            self.set_replicas(ServiceId::from_index(service), *replicas, kernel);
+        for (service, replicas) in std::mem::take(&mut self.overridden.due) {
+            self.set_replicas(service, replicas, kernel);
         }
     }
 }

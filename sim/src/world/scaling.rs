@@ -11,7 +11,8 @@
 //!   Start-up does not count.
 //! - Without constraints on placement, the replicas that an autoscaler may add have fixed hosts, even
 //!   if these are down or full. The last one is removed first. Faults of a random or numbered replica
-//!   affect only those of the start. The app's host map draws absent ones as down.
+//!   affect only those of the start, and one that is left in place of a removed one. Faults of
+//!   hosts keep their hosts. The app's host map draws absent ones as down.
 //! - A new replica gets calls as a restarted one does: callers without discovery or endpoints
 //!   (`off`, `haproxy`, `nginx`) call it while it starts.
 //! - A removed replica gets no more calls, is stopped 2 s later, and has `supervisor.shutdown` to
@@ -26,6 +27,7 @@ use hms_scenario::model::{Autoscaler, Scenario};
 use super::agents::Process;
 use super::event::Event;
 use super::{Kernel, World};
+use crate::faults::{FaultId, Victims};
 use crate::services::autoscaler::{Controller, Usage};
 use crate::services::placement::Placement;
 
@@ -87,6 +89,19 @@ impl<M: Machine> World<M> {
     pub(super) fn exists(&self, agent: AgentId) -> bool {
         let replicas = &self.directory.services[self.service_of(agent).index()].agents;
         replicas.binary_search(&agent).is_ok()
+    }
+
+    /// Turns a fault of one replica that has been removed to one that is left. Otherwise, scaling
+    /// down would dodge faults.
+    pub(super) fn aim_at_present_replica(&mut self, fault: FaultId) {
+        let Victims::Agents(victims) = &self.schedule.get(fault).victims else { return };
+        let [victim] = victims[..] else { return };
+        if !self.exists(victim) {
+            let present = &self.directory.services[self.service_of(victim).index()].agents;
+            let other = present[victim.index() % present.len()];
+            Arc::make_mut(&mut self.schedule).faults[fault.index()].victims =
+                Victims::Agents(vec![other]);
+        }
     }
 
     #[cold]

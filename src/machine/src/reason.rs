@@ -63,6 +63,8 @@ listed! {
         RetryBudget = "retry budget",
         /// No further attempt: the rules for retries do not allow one.
         RetryRules = "retry rules",
+        /// A controller's dimmer has left an optional call out.
+        Dimmed = "dimmed",
     }
 }
 
@@ -87,6 +89,7 @@ impl Reason {
             | Reason::Network
             | Reason::Outage
             | Reason::Deadline
+            | Reason::Dimmed
             | Reason::Unstated => None,
             Reason::NoReplica | Reason::Breaker | Reason::RetryRules => Some(Component::Breaker),
             Reason::Quarantine => Some(Component::Supervisor),

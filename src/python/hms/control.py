@@ -83,19 +83,22 @@ class ControlEnv(gymnasium.Env[Observation, Action]):
         """Carry out the action, and simulate a period.
 
         Returns its observation, the reward, False, whether the run has ended, and the info with `seed`, `time` and `lost`.
-        If the run ends within the period, the observation is the last one again.
+        If the run ends within the period, the observation is the last one again, and your `reward` is not paid for it twice.
 
         Raises:
             InputError: The action is not possible. Nothing has changed then.
         """
         run = self._run
-        _, lost, has_ended = run.progress()
+        began, lost, has_ended = run.progress()
         if has_ended:
             raise InputError("the run has ended: call reset()")
 
         run.act(*_checked(action))
         observation, info = self._advance(run)
-        reward = self._reward(observation) if self._reward else lost - info["lost"]
+        reward = lost - info["lost"]
+        if self._reward:
+            is_whole = info["time"] - began > self._period - 1e-6
+            reward = self._reward(observation) if is_whole else 0
         return observation, float(reward), False, run.progress()[2], info
 
     def _advance(self, run: _native.ControlledRun) -> tuple[Observation, dict[str, Any]]:

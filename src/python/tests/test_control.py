@@ -55,7 +55,7 @@ def play(env: ControlEnv, observation: Observation) -> list[float]:
 def test_the_same_controller_in_rhai_and_in_python_gives_the_same_run(seed: int) -> None:
     env = ControlEnv("brownout", set=SHORT, period=60, reward=utility)
     first, _ = env.reset(seed=seed)
-    utilities = [utility(first), *play(env, first)]
+    utilities = play(env, first)
 
     ours, scripted = env.result(), hms.run("brownout", set=SHORT, seed=seed)
     assert (ours.trace_hash, ours.objectives) == (scripted.trace_hash, scripted.objectives)
@@ -100,6 +100,12 @@ def test_the_default_reward_counts_the_failed_requests() -> None:
     plain = hms.run("small.toml", stack="off")
     assert lost == plain.table("loads").to_polars()["failed"].sum() > 0
     assert env.result().objectives == plain.objectives
+
+
+def test_a_period_that_the_end_cuts_short_gets_no_second_reward() -> None:
+    env = ControlEnv("brownout", set=SHORT | {"run.duration": "150s", "fault": []}, period=60, reward=lambda _: 1)
+    env.reset(seed=1)
+    assert [env.step({})[1:4] for _ in range(2)] == [(1, False, False), (0, False, True)]
 
 
 @pytest.mark.parametrize(

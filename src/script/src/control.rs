@@ -58,7 +58,12 @@ pub(crate) fn register(engine: &mut Engine) {
         .register_iterator::<Services>()
         .register_indexer_get(Services::named)
         .register_type_with_name::<Service>("service")
-        .register_get("name", |service: &mut Service| service.name.clone());
+        .register_get("name", |service: &mut Service| service.name.clone())
+        // Rhai asks the indexer for a field that has no getter.
+        .register_indexer_get(|_: &mut Service, field: &str| -> Fallible<()> {
+            let fields = METRICS.map(|(name, _)| name).join(", ");
+            Err(format!("a service has no field `{field}`: write name, {fields}").into())
+        });
     for (name, read) in METRICS {
         engine.register_get(name, move |service: &mut Service| match read(&service.metrics) {
             Metric::Count(count) => Dynamic::from_int(count.into()),

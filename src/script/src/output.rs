@@ -75,10 +75,12 @@ pub(crate) fn flush(function: &str, log: Option<(&mut ScriptLog, Instant, Option
     PENDING.with_borrow_mut(|pending| {
         let Some((log, at, node)) = log else { return pending.clear() };
         log.count(function);
+        // A controller's values belong to the period that ends with its call.
+        let measured = node.map_or(Instant::from_nanos(at.as_nanos().saturating_sub(1)), |_| at);
         for output in pending.drain(..) {
             match output {
                 Output::Line(text) => log.print(Printed { at, node, text }),
-                Output::Value(figure, value) => log.record(figure.key, value, at),
+                Output::Value(figure, value) => log.record(figure.key, value, measured),
             }
         }
     });

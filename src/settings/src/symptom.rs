@@ -33,7 +33,7 @@ impl Symptom {
                 Some(Symptom::Overload)
             }
             NoReplica | Breaker | Throttle | RateLimit | CallerBulkhead | Concurrency
-            | Quarantine | Bulkhead | Unstated | RetryBudget => Some(Symptom::Limit),
+            | Quarantine | Bulkhead | Unstated | RetryBudget | Dimmed => Some(Symptom::Limit),
         }
     }
 }

@@ -19,6 +19,7 @@ pub const fn parameter_behind(reason: Reason) -> Option<&'static str> {
         | Reason::Outage
         | Reason::Deadline
         | Reason::NoReplica
+        | Reason::Dimmed
         | Reason::Unstated => None,
         Reason::Breaker => Some("breaker.failure_ratio"),
         Reason::Throttle => Some("throttle.multiplier"),

@@ -151,7 +151,33 @@ fn the_dimmer_multiplies_the_chance_of_optional_calls() {
         sum(2) / sum(0)
     };
     assert!((share(2..6) - 0.5).abs() < 0.05 && (share(6..16) - 0.1).abs() < 0.025);
-    assert_eq!(outcome.recorder.total.degraded, 0);
+
+    // Dimming is not free: of 2,000 requests, 40 % lack a part that they would have had.
+    assert!((720..880).contains(&outcome.recorder.total.degraded));
+    assert_eq!((outcome.recorder.total.failed, outcome.outages.len()), (0, 0));
+}
+
+#[test]
+fn scaling_down_dodges_no_fault_of_a_replica() {
+    let hang =
+        "{ kind = 'hang', at = '20s', for = '5s', target = { service = 'api', replica = 1 } }";
+    let outcome = shop(hang, once("off", "set_replicas(\"api\", 1);")).run().unwrap();
+    assert_eq!([18.0, 24.0].map(|second| seen(&outcome, 1, second).errors), [0.0, 1.0]);
+}
+
+#[test]
+fn a_push_of_replicas_leaves_those_of_other_services_to_the_controller() {
+    let push = "{ kind = 'push', at = '12s', set.override = [{ service = 'ads', replicas = 2 }] }";
+    let outcome = shop(push, once("kubernetes", "set_replicas(\"api\", 4);")).run().unwrap();
+    assert_eq!([1, 2].map(|service| seen(&outcome, service, 30.0).replicas), [4, 2]);
+}
+
+#[test]
+fn a_figure_has_the_periods_after_the_warm_up() {
+    let text = "const period = 2.0; const end = figure(\"Its end.\");
+        fn control(system) { record(end, system.now); }";
+    let outcome = shop("", scripted("off", text)).run().unwrap();
+    assert_eq!(Vec::from_iter(outcome.recorder.script.figures()), [("script.end", 17.0)]);
 }
 
 #[test]
@@ -180,6 +206,7 @@ fn settings_reach_calls_and_nodes_under_any_stack_and_outlast_a_push_and_a_boot(
 fn a_mistake_names_its_line_its_cause_and_the_time() {
     for (body, cause) in [
         ("system.services.apo.rate;", "no service `apo`"),
+        ("system.services.api.cpu;", "no field `cpu`: write name, rate"),
         ("set_replicas(\"apo\", 2);", "one of web, api, ads, db"),
         ("set_replicas(\"api\", 5);", "raise its `max_replicas`"),
         ("set_replicas(\"api\", 0);", "1 to 4 replicas, not 0"),

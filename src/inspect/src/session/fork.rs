@@ -207,9 +207,16 @@ fn reschedule(
     now: Instant,
 ) -> Result<(), ForkError> {
     let mut schedule = Schedule::clone(&simulation.model.schedule);
+    let has_scaled = !simulation.model.recorder.scalings.is_empty();
     let same = |fault: &ScheduledFault, other: &ScheduledFault| {
-        (fault.start, fault.end, &fault.kind, &fault.victims)
-            == (other.start, other.end, &other.kind, &other.victims)
+        // A fault of a replica that was removed has struck another one.
+        let was_turned = fault.start <= now
+            && [fault, other]
+                .iter()
+                .all(|one| matches!(&one.victims, Victims::Agents(all) if all.len() == 1))
+            && has_scaled;
+        (fault.start, fault.end, &fault.kind) == (other.start, other.end, &other.kind)
+            && (fault.victims == other.victims || was_turned)
     };
     let arrivals = |fault: &ScheduledFault| match fault.victims {
         Victims::Load(_) => Err(ForkError::Arrivals(fault.name.clone())),

@@ -2,7 +2,7 @@
 
 use hms_machine::format::counted;
 
-use super::axes::{Panel, Scale, Tick, TimeAxis, from_zero, log_ticks, seconds_label};
+use super::axes::{Panel, Scale, Tick, TimeAxis, from_zero, numbered_log_ticks};
 use super::canvas::{Canvas, Color};
 use super::goodput::shade_faults;
 use super::run::{ControlledService, Period, Run};
@@ -41,7 +41,7 @@ impl Quantity {
                 "replicas: wanted (line), and ready at the end of a period (area)"
             }
             Quantity::Dimmer => "dimmer: share of the optional calls that are made",
-            Quantity::Latency => "mean latency",
+            Quantity::Latency => "mean latency (s)",
         }
     }
 
@@ -53,9 +53,8 @@ impl Quantity {
             Quantity::Replicas => Scale::Linear { low: 0.0, high: 1.1 * highest },
             Quantity::Dimmer => Scale::Linear { low: 0.0, high: 1.1 },
             Quantity::Latency => {
-                // At least a power of ten, so that there is a label.
-                let (low, high) = (lowest / 1.4, (highest * 1.4).max(lowest * 14.0));
-                return (Scale::Log { low, high }, log_ticks(low, high, &seconds_label));
+                let (low, high) = (lowest / 1.4, highest * 1.4);
+                return (Scale::Log { low, high }, numbered_log_ticks(low, high));
             }
         };
         let mut ticks = scale.ticks(4);

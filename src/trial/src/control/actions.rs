@@ -57,7 +57,9 @@ pub(super) fn carry_out(
     for (service, replicas) in checked.replicas {
         let before = world.set_replicas(service, replicas, kernel);
         if before != replicas {
-            done.push(format!("{}: replicas {before} → {replicas}", name(service)));
+            let has_autoscaler = scenario.services[service.index()].autoscaler.is_some();
+            let what = if has_autoscaler { "fewest replicas" } else { "replicas" };
+            done.push(format!("{}: {what} {before} → {replicas}", name(service)));
         }
     }
     for (service, dimmer) in checked.dimmers {

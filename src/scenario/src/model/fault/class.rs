@@ -76,7 +76,7 @@ impl FaultClass {
             }
             // Callers react like this to failures of any kind.
             Dependency | Deadline | Breaker | Throttle | RateLimit | CallerBulkhead
-            | Concurrency | Unstated | RetryBudget | RetryRules => false,
+            | Concurrency | Unstated | RetryBudget | RetryRules | Dimmed => false,
         }
     }
 }
