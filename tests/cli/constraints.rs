@@ -101,9 +101,9 @@ fn a_probability_is_mended_by_fewer_seeds_that_break_the_limit_whatever_the_mean
     assert_eq!(found["recommended"]["name"], "knee", "{found}");
 }
 
-/// With seed 1, chance exceeds that interval, and the front lacks this point.
+/// On the first search seeds, chance carries the errors of a short heartbeat beyond their interval.
 #[test]
-fn noise_within_its_interval_holds_no_point_of_a_front_back() {
+fn noise_in_the_error_rate_holds_no_point_of_a_front_back() {
     let bench = Bench::new();
     bench.write(
         "bursts.toml",
@@ -115,7 +115,7 @@ fn noise_within_its_interval_holds_no_point_of_a_front_back() {
     );
     let search =
         "evolve bursts.toml --genes health --objective time_to_detect --objective false_alarms";
-    let found = line(&bench, &format!("{search} --trials 400 --seed 11 --no-stress --json")).json();
+    let found = line(&bench, &format!("{search} --trials 400 --no-stress --json")).json();
 
     // A heartbeat of 25 ms with a pause of 200 ms halves the time, with a fifth fewer alarms.
     let share = |point: &serde_json::Value, at: usize| {
