@@ -22,6 +22,10 @@ use crate::goals::limits::Constraint;
 use crate::goals::objective::Objective;
 use crate::goals::{self, CLIENTS, Goals};
 
+/// The limits on figures that a few failed requests decide.
+const NOISY_LIMITS: [Constraint; 3] =
+    [Constraint::ErrorRate, Constraint::AsyncCalls, Constraint::TailLatency];
+
 /// The objectives and constraints of a search.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Criteria {
@@ -218,6 +222,13 @@ impl Criteria {
         goals.constraints.iter().enumerate().map(miss).collect()
     }
 
+    /// The sum of the [`Criteria::misses`] of the constraints that the user has written.
+    pub(crate) fn written_miss(&self, baseline: &Figures, candidate: &Figures) -> f64 {
+        let constraints = self.stated.iter().flat_map(|goals| &goals.constraints);
+        let misses = constraints.zip(self.misses(baseline, candidate));
+        misses.filter(|(constraint, _)| !constraint.standing).map(|(_, miss)| miss).sum()
+    }
+
     /// What held-out seeds say about the constraints that the user has written.
     pub(crate) fn compliance(&self, baseline: &Figures, candidate: &Figures) -> Compliance {
         let Some(goals) = &self.stated else { return Compliance::Unchanged };
@@ -253,14 +264,19 @@ impl Criteria {
         found
     }
 
-    /// A candidate's figures as the limits judge them. Where the search is not about the error rate, those
-    /// that a few failed requests decide rise only beyond chance.
+    /// Whether the [`NOISY_LIMITS`] count only beyond chance. They do unless the search is about the
+    /// error rate, where a candidate has to lower that anyway.
+    fn allows_for_chance(&self) -> bool {
+        !self.improves(ObjectiveKind::ClientLoss) && !self.improves(ObjectiveKind::SloExcess)
+    }
+
+    /// A candidate's figures as the limits judge them: a noisy one has only the rise beyond its interval.
     pub(crate) fn beyond_chance<'f>(
         &self,
         baseline: &Figures,
         candidate: &'f Figures,
     ) -> Cow<'f, Figures> {
-        if self.improves(ObjectiveKind::ClientLoss) || self.improves(ObjectiveKind::SloExcess) {
+        if !self.allows_for_chance() {
             return Cow::Borrowed(candidate);
         }
         let sure = |limit: Constraint| {
@@ -270,12 +286,42 @@ impl Criteria {
             let [before, after] = [baseline, candidate].map(|side| limit.of(side));
             (after - chance(&rises)).max(before.min(after))
         };
-        Cow::Owned(Figures {
-            error_rate: sure(Constraint::ErrorRate),
-            async_error_rate: sure(Constraint::AsyncCalls),
-            latency_p99: sure(Constraint::TailLatency),
+        let [error_rate, async_error_rate, latency_p99] = NOISY_LIMITS.map(sure);
+        Cow::Owned(Figures { error_rate, async_error_rate, latency_p99, ..candidate.clone() })
+    }
+
+    /// The part of [`Criteria::violation_in`] that needs no confirmation: what is left if the noisy
+    /// figures are the baseline's.
+    pub(crate) fn sure_violation_in(
+        &self,
+        condition: Condition,
+        baseline: &Figures,
+        candidate: &Figures,
+    ) -> f64 {
+        if !self.allows_for_chance() {
+            return self.violation_in(condition, baseline, candidate);
+        }
+
+        // A campaign's constraints read the measurements. One that the user has written stays.
+        let excuse = |(old, new): (&Arc<[Option<f64>]>, &Arc<[Option<f64>]>)| {
+            let mut values = new.to_vec();
+            for limit in NOISY_LIMITS.into_iter().filter(|limit| !self.trades(*limit)) {
+                let at = limit.objectives()[0].index();
+                values[at] = old[at];
+            }
+            values.into()
+        };
+        let pairs = baseline.measurements.iter().zip(&candidate.measurements);
+        let [error_rate, async_error_rate, latency_p99] =
+            NOISY_LIMITS.map(|limit| limit.of(baseline).min(limit.of(candidate)));
+        let excused = Figures {
+            error_rate,
+            async_error_rate,
+            latency_p99,
+            measurements: pairs.map(excuse).collect(),
             ..candidate.clone()
-        })
+        };
+        self.violation_in(condition, baseline, &excused)
     }
 
     /// Whether a figure is an objective, or a part of one.

@@ -2,7 +2,7 @@
 //!
 //! There are three separate sets. The generations use the *search* seeds, the *validation* seeds
 //! help to choose and explain the winner, and the verdict uses the *held-out* seeds, which no choice
-//! has seen. The gate has seeds of its own.
+//! has seen. The gate has seeds of its own, and so has the confirmation of a broken limit.
 //!
 //! All candidates run the same seeds (common random numbers), so two of them are compared by their
 //! paired differences. The numbers of seeds are chosen by hand, unless a constant says otherwise.
@@ -99,6 +99,8 @@ pub(crate) struct Seeds {
     /// The seeds on which the winner is chosen, and how many of them each other condition runs.
     pub(crate) validation: Vec<Seed>,
     pub(crate) validation_others: usize,
+    /// See [`Seeds::of_confirmation`].
+    confirmation: Vec<Seed>,
     /// The fewest and the most seeds of a verdict, and how many of them each other condition runs.
     pub(crate) held_out_min: usize,
     pub(crate) held_out_max: usize,
@@ -183,6 +185,7 @@ impl Seeds {
 
         let episodes = shape.has_episodes.then(|| Arc::clone(inputs.stated_scenario()));
         let plan = SeedPlan::new(inputs.seed());
+        let of_limits = SeedPlan::new(inputs.seed().derive("evolve/limits", 0)).validation;
         Seeds {
             search: draw(episodes.as_deref(), &plan.search, search_max.max(MEMBER_OTHERS * scale)),
             members,
@@ -192,6 +195,7 @@ impl Seeds {
             validation_others: validation
                 .div_ceil(VALIDATION_ONE_IN)
                 .min(scale * VALIDATION_OTHERS_MAX),
+            confirmation: draw(episodes.as_deref(), &of_limits, members.max(HELD_OUT_OTHERS)),
             held_out_min,
             held_out_max,
             held_out_watched,
@@ -232,6 +236,15 @@ impl Seeds {
     /// The seeds that a candidate runs in a condition in which it seems to exceed a limit.
     pub(crate) fn of_closer_look(&self) -> &[Seed] {
         &self.search[..HELD_OUT_OTHERS.min(self.search_max)]
+    }
+
+    /// The seeds that confirm a limit which chance may have broken. No candidate is selected on them.
+    /// They are as many as a member has in the scenario, or a closer look elsewhere.
+    pub(crate) fn of_confirmation(&self, condition: Condition) -> &[Seed] {
+        match condition {
+            Condition::Scenario => &self.confirmation,
+            _ => &self.confirmation[..HELD_OUT_OTHERS],
+        }
     }
 
     /// So many seeds of another master seed, spread over the episodes as its own are.

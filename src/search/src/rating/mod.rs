@@ -9,6 +9,7 @@ pub(crate) mod scoring;
 pub(crate) mod screening;
 mod stacks;
 pub(crate) mod trials;
+mod violation;
 
 use std::cmp::Ordering;
 
@@ -95,13 +96,13 @@ pub(crate) fn rate(
     for changes in candidates {
         // On two seeds, chance alone can exceed a limit. So more of them decide.
         let mut batches = batches.clone();
-        for (condition, seeds) in
-            batches.iter_mut().filter(|(condition, _)| *condition != Condition::Scenario)
-        {
-            let violation = trials.violation(changes, (*condition, *seeds))?;
-            if violation > 0.0 && violation.is_finite() {
-                *seeds = trials.plan.seeds.of_closer_look();
-                trials.run(std::slice::from_ref(changes), &[(*condition, *seeds)])?;
+        for (condition, seeds) in &mut batches {
+            let suspicion = trials.unconfirmed_violation(changes, (*condition, seeds))?;
+            if suspicion > 0.0 && suspicion.is_finite() {
+                if *condition != Condition::Scenario {
+                    *seeds = trials.plan.seeds.of_closer_look();
+                }
+                trials.violation(changes, (*condition, seeds))?;
             }
         }
 

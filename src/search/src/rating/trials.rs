@@ -13,11 +13,11 @@ use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
 use hms_study::outcomes::{
-    Allowance, Cases, Figure, Occasion, Paired, Reading, Size, Stopped, Table, Weights, ranked,
+    Allowance, Cases, Figure, Occasion, Paired, Reading, Size, Stopped, Table, Weights,
 };
 use hms_study::trials::Measured;
 
-use super::hazard::{CASES, Hazard};
+use super::hazard::Hazard;
 use super::recovery;
 use crate::genes::space::Changes;
 use crate::goals::figures::Figures;
@@ -345,6 +345,9 @@ impl<'a> Trials<'a> {
             let [before, after] =
                 [BASELINE, changes].map(|side| self.mean(side, (condition, &seeds)));
             let (before, after) = before.ok().zip(after.ok()).filter(|_| !seeds.is_empty())?;
+            if self.known_violation(changes, (condition, &seeds)) == 0.0 {
+                return None;
+            }
 
             let judged = self.criteria.beyond_chance(&before, &after);
             let is_exceeded =
@@ -390,47 +393,12 @@ impl<'a> Trials<'a> {
             }
             Hazard::AnyLength(stall) => stall.clone().excess(self, changes)?,
             Hazard::Limits(condition, seeds) => {
-                self.violation(changes, (*condition, &seeds.clone()))?
+                self.unconfirmed_violation(changes, (*condition, &seeds.clone()))?
             }
         };
 
         self.hazards[position].1.insert(changes.clone(), excess);
         Ok(excess)
-    }
-
-    /// Runs a candidate, and returns by how much it exceeds the limits; 0 if it keeps them.
-    pub(crate) fn violation(
-        &mut self,
-        changes: &Changes,
-        batch: (Condition, &[Seed]),
-    ) -> Result<f64, Stopped> {
-        self.run(std::slice::from_ref(changes), &[batch])?;
-        Ok(self.known_violation(changes, batch))
-    }
-
-    /// A candidate's violation on seeds that it has run; infinite if one of its trials has failed.
-    /// A baseline that fails leaves nothing to compare with, which the verdict reports.
-    pub(crate) fn known_violation(&self, changes: &Changes, batch: (Condition, &[Seed])) -> f64 {
-        match [BASELINE, changes].map(|side| self.mean(side, batch)) {
-            [Ok(before), Ok(after)] => self.criteria.violation_in(batch.0, &before, &after),
-            [Err(_), _] => 0.0,
-            [Ok(_), Err(_)] => f64::INFINITY,
-        }
-    }
-
-    /// The few seeds on which a candidate exceeds a limit most, among some that it has run.
-    pub(crate) fn seeds_beyond_limits(
-        &self,
-        changes: &Changes,
-        (condition, seeds): (Condition, &[Seed]),
-    ) -> Vec<Seed> {
-        let excess = |seed: &Seed| self.known_violation(changes, (condition, &[*seed]));
-        let mut worst = ranked(seeds.iter().copied(), excess);
-        worst.truncate(CASES);
-
-        // The limits apply to means, so the worst single seeds need not exceed one together.
-        let still_shows = self.known_violation(changes, (condition, &worst)) > 0.0;
-        if still_shows { worst } else { seeds.to_vec() }
     }
 
     /// Sets the objectives, which may depend on the first trials of the baseline.
@@ -444,6 +412,15 @@ impl<'a> Trials<'a> {
 
     pub(crate) fn criteria(&self) -> &Criteria {
         &self.criteria
+    }
+
+    /// Whether a candidate and the baseline have run all seeds of a batch.
+    pub(super) fn has_run(&self, changes: &Changes, batch: (Condition, &[Seed])) -> bool {
+        let (condition, seeds) = batch;
+        [BASELINE, changes].into_iter().all(|side| {
+            let known = self.known.get(&self.key(side, condition));
+            known.is_some_and(|known| seeds.iter().all(|seed| known.contains_key(seed)))
+        })
     }
 
     /// Those of the seeds on which a candidate has run the scenario.

@@ -69,11 +69,12 @@ impl Run<'_> {
             return Ok(false);
         }
 
+        // The held-out seeds are fresh, so what they show needs no further confirmation.
         let winner = self.winner().clone();
         for Comparison { condition, seeds, .. } in &confirmation.comparisons[1..] {
             let batch = (*condition, &confirmation.seeds[..*seeds]);
             if self.plan.method.ranked_in.contains(condition)
-                && self.trials.violation(&winner, batch)? > 0.0
+                && self.trials.unconfirmed_violation(&winner, batch)? > 0.0
             {
                 let worst = self.trials.seeds_beyond_limits(&winner, batch);
                 self.trials.add_hazard(Hazard::Limits(*condition, worst), &winner);

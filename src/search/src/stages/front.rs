@@ -70,7 +70,7 @@ fn validate(
         else {
             return f64::INFINITY;
         };
-        trials.criteria().misses(&before, &after).iter().sum()
+        trials.criteria().written_miss(&before, &after)
     };
     let is_gain = |changes: &Changes| !beats(BASELINE, changes) || miss(changes) < miss(BASELINE);
     ranked.retain(|candidate| candidate.is_feasible() && is_gain(&candidate.changes));
@@ -116,7 +116,7 @@ pub(crate) fn of_search(trials: &Trials<'_>, search: &Search<'_>) -> Vec<Changes
     for changes in tried {
         let Ok(figures) = trials.mean(changes, (Condition::Scenario, seeds)) else { continue };
         let is_feasible = trials.known_violation(changes, (Condition::Scenario, seeds)) == 0.0
-            && trials.criteria().misses(&baseline, &figures).iter().all(|miss| *miss == 0.0);
+            && trials.criteria().written_miss(&baseline, &figures) == 0.0;
         let losses = figures.all_losses();
         if is_feasible && !front.iter().any(|(_, other)| covers(other, &losses)) {
             front.retain(|(_, other)| !covers(&losses, other));

@@ -227,8 +227,7 @@ impl Search<'_> {
             Condition::Scenario => self.active_seeds(),
             _ => self.plan.seeds.of_closer_look(),
         };
-        let worst = trials.seeds_beyond_limits(changes, (condition, seeds));
-        Ok(Some(Hurdle::Limits(condition, worst)))
+        Ok(Some(Hurdle::Limits(condition, trials.seeds_of_hurdle(changes, (condition, seeds)))))
     }
 
     /// The candidates near a blocked one that pass a hurdle, and the guilty remedies.
