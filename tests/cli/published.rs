@@ -75,6 +75,11 @@ fn a_key_changes_the_run_or_is_refused() {
         "mutation = 'undirected'",
         "mutation_rate = 0.9",
         "window = 1",
+        "without = ['near-starts']",
+        "without = ['small-broods']",
+        "without = ['hypervolume']",
+        "without = ['restarts']",
+        "without = ['spans']",
         PUBLISHED,
         "[islands]\ncount = 2",
     ];
@@ -87,9 +92,13 @@ fn a_key_changes_the_run_or_is_refused() {
     let mut idle = Vec::new();
     for algorithm in BTreeSet::from_iter(of_one.iter().copied().chain(hms_search::algorithms(2))) {
         let objectives = if of_one.contains(&algorithm) { FIRST } else { BOTH };
+        // CMA-ES starts again only once it has converged.
+        let generations = if algorithm == "cma-es" { 40 } else { 4 };
         let run = |key: &str| {
             let population = if key.starts_with("population") { "" } else { "population = 12" };
-            let keys = format!("algorithm = '{algorithm}'\ngenerations = 4\n{population}\n{key}");
+            let keys = format!(
+                "algorithm = '{algorithm}'\ngenerations = {generations}\n{population}\n{key}"
+            );
             let ended = line(&bench, campaign(&bench, objectives, &keys));
             if ended.code == Some(2) {
                 let name = key.split([' ', '\n']).next().unwrap();
@@ -109,11 +118,37 @@ fn a_key_changes_the_run_or_is_refused() {
 }
 
 #[test]
+fn an_addition_that_is_left_out_changes_a_front_and_is_no_longer_named_or_counted() {
+    let bench = with_figures(CONCAVE);
+    let run = |without: &str| {
+        let keys = format!("algorithm = 'nsga2'\npopulation = 10\ngenerations = 8\n{without}");
+        let found = search(&bench, BOTH, &keys).to_string();
+        let history = table(&bench, "history").text("overrides").unwrap().to_vec();
+        (found, history, last(&table(&bench, "generations"), "selections"))
+    };
+
+    let (found, history, selections) = run("");
+    for (addition, phrase) in [
+        ("near-starts", "starts near the baseline"),
+        ("hypervolume", "thinning by hypervolume"),
+        ("small-broods", "selection after each fifth"),
+    ] {
+        let (other, other_history, fewer) = run(&format!("without = ['{addition}']"));
+        assert!(found.contains(phrase) && !other.contains(phrase), "{other}");
+        assert_ne!(history, other_history, "{addition}");
+        assert!(addition != "small-broods" || 2.0 * fewer < selections, "{fewer}, {selections}");
+    }
+}
+
+#[test]
 fn a_key_that_does_not_fit_is_refused_with_those_that_do() {
     let bench = with_figures([BOWL, BOWL]);
     let range = |scale: &str| format!("ranges.'script.a' = {{ low = 0.0, scale = '{scale}' }}");
     for (top, keys, message) in [
         ("", "algorithm = 'cma-es'\ncrossover = 'blend'", "one of population, as_published"),
+        ("", "algorithm = 'nsga2'\nwithout = ['restarts']", "some of near-starts, small-broods"),
+        ("", "algorithm = 'cma-es'\nwithout = ['restarts']\nas_published = true", "no effect"),
+        ("", "algorithm = 'spea2'\nwithout = ['small-broods']\nwindow = 2", "`window` has no"),
         ("", PUBLISHED, "`guided` is HMS's own algorithm"),
         ("seeds.race = 'test'", "algorithm = 'nsga2'\nas_published = true", "`race` has no effect"),
         ("islands.count = 3", "as_published = true\npopulation = 16", "population = 18"),

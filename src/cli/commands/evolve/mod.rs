@@ -107,7 +107,7 @@ pub(crate) struct Arguments {
     algorithm: Option<String>,
     /// Sets its population or an operator, as a campaign's [search] does: population=24, selection=rank,
     /// crossover=blend, mutation=gaussian, crossover_rate=0.9 or mutation_rate=0.1. as_published=true
-    /// runs the algorithm without any addition of HMS.
+    /// runs the algorithm without any addition of HMS, and without=restarts,near-starts without these.
     #[arg(long, hide_short_help = true, value_name = "KEY=VALUE")]
     search: Vec<String>,
     /// With the folder of a finished search in place of SCENARIO: confirms this point of its

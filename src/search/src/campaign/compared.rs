@@ -148,7 +148,7 @@ impl Reader<'_> {
                 problems
                     .push(Problem::new("as_published", cause).help("state it in [search] only"));
             }
-            match variant.applied_to(settings) {
+            match variant.applied_to(settings, 1) {
                 Ok(applied) => {
                     let two_generations = Settings { generations: 2, trials: None, ..applied };
                     least =

@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use toml::Spanned;
 
+use super::operators::Addition;
 use super::variant::Variant;
 use crate::goals::CLIENTS;
 
@@ -162,6 +163,9 @@ pub(crate) struct Search {
     /// `seeds.first` seeds, and without race, adaptive rates, restarts, presets, prices, built-in
     /// limits or gate. Numbers get 1,000 steps, and `trials` is never exceeded.
     pub(crate) as_published: bool,
+    /// Leaves single additions out, of those that the algorithm has: `near-starts`, `small-broods`,
+    /// `hypervolume`, `restarts` and `spans`.
+    pub(crate) without: Option<Vec<Addition>>,
     /// New candidates of a generation. An algorithm for vectors also keeps so many.
     #[schemars(range(min = 4, max = 10_000))]
     pub(crate) population: u32,
@@ -211,6 +215,7 @@ impl Default for Search {
             algorithms: None,
             repetitions: None,
             as_published: false,
+            without: None,
             population: 40,
             selection: None,
             crossover: None,
@@ -244,6 +249,7 @@ impl File {
             name: None,
             algorithm: Some(search.algorithm),
             as_published: search.as_published.then_some(true),
+            without: search.without,
             population: Some(search.population),
             selection: search.selection,
             crossover: search.crossover,
@@ -434,7 +440,7 @@ pub(crate) struct Islands {
     #[serde(default)]
     pub(crate) topology: TopologyName,
     /// Batches of offspring (a fifth of a population each) between two migrations; generations with
-    /// `as_published`.
+    /// `as_published`, or without `small-broods`.
     #[serde(default = "five")]
     #[schemars(range(min = 1, max = 10_000))]
     pub(crate) every: u32,

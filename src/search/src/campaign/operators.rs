@@ -2,8 +2,12 @@
 
 use std::fmt::Write as _;
 
+use hms_machine::listed;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::file::AlgorithmName;
-use super::variant::{AS_PUBLISHED, OPERATOR_KEYS};
+use super::variant::{AS_PUBLISHED, OPERATOR_KEYS, WITHOUT};
 
 /// The algorithms that have the same operators.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -102,7 +106,56 @@ pub(crate) struct Operators {
     pub(crate) mutation_rate: Option<f64>,
 }
 
+listed! {
+    /// An addition of HMS to a published algorithm, which `without` leaves out.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+    #[serde(rename_all = "kebab-case")]
+    pub(crate) enum Addition {
+        /// The first candidates lie near the baseline. Otherwise they are random.
+        NearStarts,
+        /// Selection follows each fifth of a generation. Otherwise it follows the whole.
+        SmallBroods,
+        /// NSGA-II thins a front of two objectives by hypervolume. Otherwise by crowding distance.
+        Hypervolume,
+        /// CMA-ES starts again when it has converged (BIPOP).
+        Restarts,
+        /// MOEA/D measures each objective by its span over the population.
+        Spans,
+    }
+}
+
+impl Addition {
+    /// As a file writes it.
+    pub(crate) fn key(self) -> String {
+        serde_json::json!(self).as_str().expect("a name is a text").to_owned()
+    }
+
+    /// Its name in a sentence.
+    pub(crate) fn phrase(self) -> &'static str {
+        match self {
+            Addition::NearStarts => "starts near the baseline",
+            Addition::SmallBroods => "selection after each fifth of a generation",
+            Addition::Hypervolume => "thinning by hypervolume",
+            Addition::Restarts => "restarts",
+            Addition::Spans => "objectives in units of their span",
+        }
+    }
+}
+
 impl AlgorithmName {
+    /// The additions that it has by default, in a search for so many objectives.
+    pub(crate) fn additions(self, has_islands: bool, objectives: usize) -> Vec<Addition> {
+        use AlgorithmName::*;
+        let has = |addition: &Addition| match addition {
+            Addition::NearStarts => true,
+            Addition::SmallBroods => matches!(self, Default | NsgaTwo | NsgaThree | SpeaTwo),
+            Addition::Hypervolume => matches!(self, Default | NsgaTwo) && objectives == 2,
+            Addition::Restarts => self == Cma,
+            Addition::Spans => self == MoeaD,
+        };
+        Addition::ALL.into_iter().filter(|_| self.is_published(has_islands)).filter(has).collect()
+    }
+
     /// Its family. With islands, the default is a genetic algorithm on vectors.
     pub(crate) fn family(self, has_islands: bool) -> Family {
         use AlgorithmName::*;
@@ -125,7 +178,7 @@ impl AlgorithmName {
     pub(super) fn keys(self, has_islands: bool) -> Vec<&'static str> {
         let has = |key: &&str| match *key {
             "population" => true,
-            AS_PUBLISHED => self.is_published(has_islands),
+            AS_PUBLISHED | WITHOUT => self.is_published(has_islands),
             key => self.takes(key, has_islands),
         };
         OPERATOR_KEYS.into_iter().filter(has).collect()

@@ -276,6 +276,7 @@ impl Reader<'_> {
             operators: Default::default(),
             algorithm: search.algorithm,
             as_published: search.as_published,
+            without: Vec::new(),
             population: search.population as usize,
             generations: u64::from(search.generations),
             trials: search.trials,
@@ -294,7 +295,7 @@ impl Reader<'_> {
         if search.algorithms.is_some() {
             return settings;
         }
-        file.method().applied_to(&settings).unwrap_or_else(|problems| {
+        file.method().applied_to(&settings, objectives).unwrap_or_else(|problems| {
             self.report_in("search", self.spans_in("search"), problems);
             settings
         })

@@ -4,7 +4,7 @@ use hms_evolve::algorithms::Migration;
 use hms_machine::Seed;
 
 use super::file::AlgorithmName;
-use super::operators::Operators;
+use super::operators::{Addition, Operators};
 
 /// Fewer pairs never give p ≤ 0.05: with all differences of one sign, the two-sided sign-flip test
 /// gives 2 / 2^n (before any correction).
@@ -32,6 +32,8 @@ pub struct Settings {
     pub(crate) operators: Operators,
     /// Whether the search has none of HMS's additions.
     pub(crate) as_published: bool,
+    /// The single additions that it leaves out.
+    pub(crate) without: Vec<Addition>,
     /// New candidates of a generation.
     pub population: usize,
     /// Generations after which it ends.
@@ -83,6 +85,7 @@ impl Settings {
             algorithm,
             operators: Operators::default(),
             as_published: false,
+            without: Vec::new(),
             population: OFFSPRING,
             generations: u64::MAX,
             trials: Some(trials),
@@ -111,6 +114,11 @@ impl Settings {
     /// The most search seeds that any candidate runs.
     pub(crate) fn most_seeds(&self) -> u64 {
         self.seeds.1
+    }
+
+    /// Whether an algorithm that has an addition runs with it.
+    pub(crate) fn allows(&self, addition: Addition) -> bool {
+        !self.as_published && !self.without.contains(&addition)
     }
 
     pub(crate) fn is_guided(&self) -> bool {

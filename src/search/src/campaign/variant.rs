@@ -6,11 +6,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::file::{AlgorithmName, Islands, TopologyName};
-use super::operators::{Crossover, Family, Kind, Mutation, Operators};
+use super::operators::{Addition, Crossover, Family, Kind, Mutation, Operators};
 use super::settings::{Settings, StoppingRule};
 
 /// The keys that set the population and the operators.
-pub(crate) const OPERATOR_KEYS: [&str; 7] = [
+pub(crate) const OPERATOR_KEYS: [&str; 8] = [
     "population",
     "selection",
     "crossover",
@@ -18,9 +18,12 @@ pub(crate) const OPERATOR_KEYS: [&str; 7] = [
     "mutation",
     "mutation_rate",
     AS_PUBLISHED,
+    WITHOUT,
 ];
 /// The key that turns HMS's additions off.
 pub(super) const AS_PUBLISHED: &str = "as_published";
+/// The key that turns some of them off.
+pub(super) const WITHOUT: &str = "without";
 /// The fewest members of an island.
 pub(crate) const ISLAND_MIN: usize = 4;
 
@@ -38,6 +41,9 @@ pub struct Variant {
     /// As in `[search]`, which has to agree: methods that are compared get the same genes and limits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) as_published: Option<bool>,
+    /// As in `[search]`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) without: Option<Vec<Addition>>,
     /// As in `[search]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 4, max = 10_000))]
@@ -77,6 +83,10 @@ impl Variant {
         let words = [
             self.algorithm.map(AlgorithmName::key),
             self.as_published.filter(|is_on| *is_on).map(|_| "as published".to_owned()),
+            self.without.as_deref().map(|additions| match additions {
+                [] => "with all additions".to_owned(),
+                _ => format!("without {}", keys_of(additions).join(" and ")),
+            }),
             self.population.map(|size| format!("population {size}")),
             self.selection.as_ref().map(|name| format!("selection {name}")),
             self.crossover.as_ref().map(|name| format!("crossover {name}")),
@@ -102,7 +112,11 @@ impl Variant {
                     OPERATOR_KEYS.join(", ")
                 ));
             }
-            keys.insert(key.to_owned(), value.parse().unwrap_or(toml::Value::from(value)));
+            let text = match key {
+                WITHOUT => toml::Value::from(Vec::from_iter(value.split(','))),
+                _ => toml::Value::from(value),
+            };
+            keys.insert(key.to_owned(), value.parse().unwrap_or(text));
             let read: Result<Variant, _> = keys.clone().try_into();
             read.map_err(|error| format!("{setting}: {}", error.message()))?;
         }
@@ -142,6 +156,7 @@ impl Variant {
         (is_genetic || algorithm == Portfolio)
             && !matches!(algorithm, Generational | Crowding)
             && self.as_published != Some(true)
+            && !self.without.iter().flatten().any(|left| *left == Addition::SmallBroods)
     }
 
     /// All that it states but its name, on one line of TOML.
@@ -160,9 +175,15 @@ impl Variant {
         let has_islands = self.islands.is_some() || common.islands.is_some();
         let family = algorithm.family(has_islands);
 
-        let mut keys = common.keys();
+        // Methods are compared in one objective.
+        let additions = algorithm.additions(has_islands, 1);
+        let mut without = common.without.clone().unwrap_or_default();
+        without.retain(|addition| additions.contains(addition));
+        let without = (!without.is_empty()).then_some(without);
+
+        let mut keys = Variant { without, ..common.clone() }.keys();
         keys.retain(|key, value| match (key, value.as_str()) {
-            ("algorithm" | "population" | "islands" | AS_PUBLISHED, _) => true,
+            ("algorithm" | "population" | "islands" | AS_PUBLISHED | WITHOUT, _) => true,
             _ if !algorithm.takes(key, has_islands) => false,
             ("crossover_rate", _) => operator(self.crossover.as_deref()) != Some(Crossover::None),
             ("mutation_rate", _) => {
@@ -175,14 +196,19 @@ impl Variant {
         Variant { name: Some(self.label()), ..keys.try_into().expect("these are its keys") }
     }
 
-    /// The settings with what it states. The path of a problem is its key.
-    pub(crate) fn applied_to(&self, settings: &Settings) -> Result<Settings, Vec<Problem>> {
+    /// The settings with what it states, for so many objectives. The path of a problem is its key.
+    pub(crate) fn applied_to(
+        &self,
+        settings: &Settings,
+        objectives: usize,
+    ) -> Result<Settings, Vec<Problem>> {
         let algorithm = self.algorithm.unwrap_or(settings.algorithm);
         let has_islands = self.islands.is_some();
         let family = algorithm.family(has_islands);
         let named = if family == Family::Guided { "guided".to_owned() } else { algorithm.key() };
 
         let as_published = self.as_published.unwrap_or(false);
+        let without = self.without.clone().unwrap_or_default();
 
         let mut problems = Vec::new();
         for (key, value) in &self.keys() {
@@ -193,9 +219,18 @@ impl Variant {
                     let problem = Problem::new("algorithm", "`guided` has one population");
                     problems.push(problem.help("remove [islands], or use `nsga2`"));
                 }
-                (AS_PUBLISHED, _) if as_published && !algorithm.is_published(has_islands) => {
+                (AS_PUBLISHED, _) if !as_published => {}
+                (AS_PUBLISHED | WITHOUT, _) if !algorithm.is_published(has_islands) => {
                     let problem = Problem::new(key, format!("`{named}` is HMS's own algorithm"));
                     problems.push(problem.help("remove it, or use an algorithm such as `nsga2`"));
+                }
+                (WITHOUT, _) => {
+                    let additions = algorithm.additions(has_islands, objectives);
+                    let expected = format!("some of {}", keys_of(&additions).join(", "));
+                    for other in without.iter().filter(|left| !additions.contains(left)) {
+                        let problem = lacks(format!("addition `{}` here", other.key()));
+                        problems.push(problem.expected(expected.clone()));
+                    }
                 }
                 ("algorithm" | "population" | "islands" | AS_PUBLISHED, _) => {}
                 _ if !algorithm.takes(key, has_islands) => problems.push(
@@ -227,6 +262,7 @@ impl Variant {
                 mutation == Some(Mutation::HeavyTailed),
                 "`heavy-tailed` draws its own",
             ),
+            (WITHOUT, as_published, "as published, there is no addition"),
         ] {
             if is_idle && self.keys().contains_key(key) {
                 let problem = Problem::new(key, format!("`{key}` has no effect: {cause}"));
@@ -261,6 +297,7 @@ impl Variant {
         let applied = Settings {
             algorithm,
             as_published,
+            without,
             population,
             operators,
             islands,
@@ -282,6 +319,7 @@ impl Variant {
             name: None,
             algorithm: Some(algorithm),
             as_published: settings.as_published.then_some(true),
+            without: Some(settings.without.clone()).filter(|without| !without.is_empty()),
             population: Some(settings.population as u32),
             selection: selection.map(|found| found.name().to_owned()),
             crossover: crossover.map(|found| found.name().to_owned()),
@@ -291,6 +329,10 @@ impl Variant {
             islands: settings.islands.map(|(count, migration)| Islands::of(count, migration)),
         }
     }
+}
+
+fn keys_of(additions: &[Addition]) -> Vec<String> {
+    additions.iter().map(|addition| addition.key()).collect()
 }
 
 fn operator<T: Kind>(name: Option<&str>) -> Option<T> {

@@ -5,7 +5,7 @@ use hms_machine::format::counted;
 use super::SearchPlan;
 use super::method::Stage;
 use crate::campaign::file::AlgorithmName;
-use crate::campaign::operators::Family;
+use crate::campaign::operators::{Addition, Family};
 use crate::campaign::settings::StoppingRule;
 use crate::campaign::variant::Variant;
 
@@ -36,20 +36,17 @@ impl SearchPlan {
         let adapts = is_genetic
             && !matches!(algorithm, SmsEmoa | SpeaTwo)
             && settings.operators.crossover_rate.is_none();
-        let has_broods = matches!(algorithm, Default | NsgaTwo | NsgaThree | SpeaTwo);
-        let additions = [
-            ("starts near the baseline", true),
+        let mut own = algorithm.additions(has_islands, self.objectives().len());
+        own.retain(|addition| settings.allows(*addition));
+        let around = [
             ("starts from presets", !self.presets().is_empty()),
             ("a race", settings.stopping_rule != StoppingRule::Never),
             ("adaptive rates", adapts),
-            ("selection after each fifth of a generation", has_broods),
-            ("thinning by hypervolume", name == "nsga2" && self.objectives().len() == 2),
-            ("restarts, and learning from clipped points", algorithm == Cma),
-            ("objectives in units of their span", algorithm == MoeaD),
             ("prices and built-in limits", true),
             ("polishing", self.stages.contains(&Stage::Polish)),
         ];
-        let added = additions.into_iter().filter_map(|(text, is_on)| is_on.then_some(text));
+        let around = around.into_iter().filter_map(|(text, is_on)| is_on.then_some(text));
+        let added = own.into_iter().map(Addition::phrase).chain(around);
         Some(format!(
             "HMS has added to `{name}`: {}, and the gate. The key `as_published` turns all that off.",
             Vec::from_iter(added).join(", ")

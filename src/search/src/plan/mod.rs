@@ -157,13 +157,15 @@ impl SearchPlan {
             criteria.second_replicas = space.share_of_second_replicas();
         }
 
+        let settings =
+            request.settings(&usual, criteria.objectives.len()).map_err(SearchError::Request)?;
         let plan = SearchPlan::of_parts(Parts {
             phases: vec![vec![inputs.clone()]],
             baseline,
             request: request.clone(),
             space,
             criteria,
-            settings: request.settings(&usual).map_err(SearchError::Request)?,
+            settings,
             shape: Shape { is_campaign: false, has_episodes, is_sliced },
         })?;
         Ok(SearchPlan { left_out, ..plan }.with_shares())

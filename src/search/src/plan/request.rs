@@ -100,13 +100,13 @@ impl Request {
     }
 
     /// Some settings with the requested population and operators.
-    pub(crate) fn settings(&self, usual: &Settings) -> Result<Settings, String> {
+    pub(crate) fn settings(&self, usual: &Settings, objectives: usize) -> Result<Settings, String> {
         // Without a race, the first seeds are all that a candidate runs.
         let mut usual = usual.clone();
         if self.operators.as_published == Some(true) {
             usual.seeds = (SEARCH_SEEDS as u64, SEARCH_SEEDS as u64);
         }
-        self.operators.applied_to(&usual).map_err(|problems| {
+        self.operators.applied_to(&usual, objectives).map_err(|problems| {
             let fix = problems[0].expected.iter().chain(&problems[0].help);
             format!(
                 "--search: {}{}",

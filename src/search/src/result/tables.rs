@@ -117,6 +117,10 @@ fn add_mechanisms(frame: &mut Frame, plan: &SearchPlan, steps: &[Step]) {
         frame.counts("migrations", help, |row| Some(learned(row).migrations));
     }
 
+    if learned(0).selections.is_some() {
+        let help = "How often survivors were selected in this phase, over all islands.";
+        frame.counts("selections", help, |row| learned(row).selections);
+    }
     if learned(0).restarts.is_some() {
         let help = "How often CMA-ES has started again in this phase.";
         frame.counts("restarts", help, |row| learned(row).restarts);

@@ -18,7 +18,7 @@ use hms_machine::Seed;
 
 use super::variation::{Selector, Tradition, Variation};
 use crate::campaign::file::AlgorithmName;
-use crate::campaign::operators::{Operators, Selection};
+use crate::campaign::operators::{Addition, Operators, Selection};
 use crate::campaign::variant::ISLAND_MIN;
 
 /// A genetic algorithm with a rule of survival.
@@ -131,6 +131,8 @@ pub(crate) struct Learned {
     pub(crate) migrations: u64,
     /// How often CMA-ES has started again; `None` without it.
     pub(crate) restarts: Option<u64>,
+    /// How often its genetic algorithms have selected survivors; `None` without any.
+    pub(crate) selections: Option<u64>,
 }
 
 impl Member {
@@ -174,6 +176,10 @@ impl SearchAlgorithm {
         };
         learned.restarts =
             members.iter().filter_map(|member| member.restarts()).reduce(|sum, more| sum + more);
+        let genetic = members.iter().filter(|member| member.variation().is_some());
+        learned.selections =
+            genetic.map(|member| member.generation()).reduce(|sum, more| sum + more);
+
         let mut adaptive = Vec::from_iter(members.into_iter().filter_map(Member::variation));
         adaptive.retain(|variation| !variation.rates().is_empty());
         for (at, name) in adaptive.first().iter().flat_map(|first| &first.names).enumerate() {
@@ -189,8 +195,10 @@ pub(crate) struct Design<'a> {
     pub(crate) record: &'a Record,
     pub(crate) algorithm: AlgorithmName,
     pub(crate) operators: Operators,
-    /// Whether it has the operators and the pace of its paper.
+    /// Whether it has the operators of its paper.
     pub(crate) as_published: bool,
+    /// The additions that it may have.
+    pub(crate) additions: &'a [Addition],
     pub(crate) objectives: usize,
     pub(crate) population: usize,
     /// Evaluations planned.
@@ -252,9 +260,10 @@ fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed
     let settings = Settings { pacing, ..standard::generational(population, objectives) };
     let real = |algorithm| Member::Real(Box::new(algorithm));
     let as_published = design.as_published;
-    let settings = match as_published {
-        true => Settings { brood: population, pacing: Pacing::Generational, ..settings },
-        false => settings,
+    let has = |addition| design.additions.contains(&addition);
+    let settings = match has(Addition::SmallBroods) {
+        true => settings,
+        false => Settings { brood: population, pacing: Pacing::Generational, ..settings },
     };
     let single = Settings { brood: 1, ..settings };
     let parts = |tradition| Parts {
@@ -273,9 +282,9 @@ fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed
         | AlgorithmName::Default
         | AlgorithmName::NsgaTwo
         | AlgorithmName::Portfolio => {
-            let survival = match as_published {
-                true => HypervolumeFronts::by_crowding_distance(),
-                false => HypervolumeFronts::default(),
+            let survival = match has(Addition::Hypervolume) {
+                true => HypervolumeFronts::default(),
+                false => HypervolumeFronts::by_crowding_distance(),
             };
             Member::Fronts(usual.with(survival, settings))
         }
@@ -304,7 +313,8 @@ fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed
         AlgorithmName::StrategyComma => real(strategy(space, population, false, seed)),
         AlgorithmName::MoeaD => {
             let plain = decomposition(space, population, objectives, seed);
-            real(RealAlgorithm::Decomposition(if as_published { plain } else { plain.spanned() }))
+            let chosen = if has(Addition::Spans) { plain.spanned() } else { plain };
+            real(RealAlgorithm::Decomposition(chosen))
         }
         AlgorithmName::Coordinates => {
             real(RealAlgorithm::CoordinateSearch(CoordinateSearch::new(space, seed)))
@@ -319,11 +329,11 @@ fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed
             seed,
         ))),
         AlgorithmName::Cma => {
-            let restarts = if as_published { Restarts::Never } else { Restarts::Alternating };
+            let restarts =
+                if has(Addition::Restarts) { Restarts::Alternating } else { Restarts::Never };
             let cloud =
                 CovarianceAdaptation::new(space, restarts, seed).with_population(population);
-            let cloud = if as_published { cloud.folding_at_bounds() } else { cloud };
-            real(RealAlgorithm::CovarianceAdaptation(cloud))
+            real(RealAlgorithm::CovarianceAdaptation(cloud.folding_at_bounds()))
         }
         AlgorithmName::Random => real(RealAlgorithm::RandomSearch(RandomSearch::new(
             space, population, objectives, seed,

@@ -11,6 +11,7 @@ use hms_evolve::scores::Measured;
 use hms_stack::Value;
 
 use super::algorithm::{Design, SearchAlgorithm, design, operator_name};
+use crate::campaign::operators::Addition;
 use crate::genes::space::{Changes, Gene, Space};
 use crate::plan::SearchPlan;
 
@@ -102,11 +103,14 @@ impl<'a> Dense<'a> {
             true => (plan.seeds.members * plan.scenarios().len()) as u64,
             false => TRIALS_PER_CANDIDATE,
         };
+        let additions: Vec<Addition> =
+            Addition::ALL.into_iter().filter(|addition| settings.allows(*addition)).collect();
         let mut algorithm = design(&Design {
             record: &record,
             algorithm: settings.algorithm,
             operators: settings.operators,
             as_published: settings.as_published,
+            additions: &additions,
             objectives,
             population: settings.population,
             evaluations: plan.search_trials.div_ceil(trials_per_candidate),
@@ -115,7 +119,7 @@ impl<'a> Dense<'a> {
             seed: plan.seed.derive("evolve/algorithm", 0),
         });
 
-        if !settings.as_published {
+        if settings.allows(Addition::NearStarts) {
             algorithm.restart(&founders(&axes, settings.population, &mut rng));
         }
         Dense { algorithm, space: &plan.space, axes }
