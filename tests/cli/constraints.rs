@@ -128,3 +128,18 @@ fn noise_in_the_error_rate_holds_no_point_of_a_front_back() {
         found["front"]
     );
 }
+
+#[test]
+fn a_rise_of_errors_that_fresh_seeds_confirm_rejects_a_candidate() {
+    let bench = with_figures(["2.0 - a", "1.0"]);
+    let script = fs::read_to_string(bench.path("known.rhai")).unwrap();
+    let refusing = "random() > if a > 0.55 { 0.6 } else { 0.1 } }";
+    bench.write("known.rhai", &script.replace("true }", refusing));
+    let top = "objectives = ['script.first']\ngenes = ['script.a']\nseeds.first = 10";
+    line(&bench, campaign(&bench, top, "algorithm = 'random'\npopulation = 10")).ok();
+
+    assert_eq!(table(&bench, "front").number("script.a").unwrap()[0], 0.5);
+    let trials = table(&bench, "trials");
+    let mut rows = trials.text("sample").unwrap().iter().zip(trials.text("overrides").unwrap());
+    assert!(rows.any(|(sample, changes)| sample == "other" && changes.contains("a = 1")));
+}

@@ -273,6 +273,64 @@ fn the_rates_of_generational_adapt() {
     assert!(rates.iter().any(|rate| (rate - 0.25).abs() > 0.01), "{rates:?}");
 }
 
+/// The rows of the table of trials in `out` whose text in a column passes a test.
+fn rows_with(trials: &Columns, column: &str, test: impl Fn(&str) -> bool) -> BTreeSet<usize> {
+    let texts = trials.text(column).unwrap().iter().enumerate();
+    texts.filter(|(_, text)| test(text)).map(|(row, _)| row).collect()
+}
+
+/// The table of trials in `out`. It has the trials that were `found`, and the verdict's seeds.
+fn checked_trials(bench: &Bench, found: &Value) -> Columns {
+    let trials = table(bench, "trials");
+    let ids = BTreeSet::from_iter(trials.text("trial").unwrap());
+    assert_eq!(found["trials"], ids.len());
+
+    for comparison in found["comparisons"].as_array().unwrap() {
+        let in_condition = rows_with(&trials, "condition", |name| comparison["condition"] == name);
+        for side in ["baseline", "optimized"] {
+            let rows = &in_condition & &rows_with(&trials, "stack", |name| name == side);
+            assert_eq!(comparison["seeds"], rows.len(), "{side} in {comparison}");
+        }
+    }
+    trials
+}
+
+#[test]
+fn the_table_of_trials_has_those_of_the_gate_and_of_its_review() {
+    let bench = Bench::new();
+    let flaky = "version = 1\nstack = 'envoy'\nrun = { duration = '20s', running = true }\ncluster.nodes = 2\n\
+         service = [{ name = 'api', replicas = 2, wait = '20ms', errors = 0.2 }]\n\
+         load = [{ name = 'users', service = 'api', arrivals = '5/s', timeout = '10s' }]";
+    for (name, more) in [
+        ("stated.toml", "fault = [{ kind = 'crash', at = '5s', for = '5s' }]"),
+        ("drawn.toml", "[episodes]"),
+    ] {
+        bench.write(name, &format!("{flaky}\n{more}"));
+        let search =
+            format!("evolve {name} --genes retry,timeout --trials 100 --out out --fresh --json");
+        let found = line(&bench, &search).json();
+
+        let trials = checked_trials(&bench, &found);
+        assert_eq!(found["trials"], trials.rows, "{name}");
+        let of_gate = rows_with(&trials, "condition", |words| words.starts_with("when "));
+        assert!(!of_gate.is_empty(), "{name}");
+    }
+}
+
+#[test]
+fn the_table_of_trials_has_those_of_presets() {
+    let bench = with_figures([BOWL, BOWL]);
+    let command = campaign(&bench, FIRST, "population = 8\ngenerations = 2");
+    bench.write("other.toml", "extends = 'known.toml'\ntimeout = '7s'");
+    let study = std::fs::read_to_string(bench.path("study.toml")).unwrap();
+    bench.write("study.toml", &study.replace("presets = []", "presets = ['other.toml']"));
+    let found = line(&bench, command).json();
+
+    let trials = checked_trials(&bench, &found);
+    let held_out = rows_with(&trials, "sample", |name| name == "held_out");
+    assert_eq!((&held_out & &rows_with(&trials, "preset", |name| name == "other")).len(), 7);
+}
+
 #[test]
 fn a_pick_keeps_the_trials_of_the_search_and_replaces_those_of_the_verdict() {
     let bench = with_figures(CONCAVE);

@@ -80,8 +80,10 @@ struct Observed {
 
 type Known = BTreeMap<Key, BTreeMap<Seed, TrialResult>>;
 
-/// One trial.
+/// One trial of a candidate.
 pub(crate) struct Ran<'t> {
+    /// See [`Reading::id`].
+    pub(crate) id: &'t str,
     pub(crate) phase: usize,
     pub(crate) changes: &'t Changes,
     pub(crate) variant: &'t Variant,
@@ -134,6 +136,8 @@ pub(crate) struct Trials<'a> {
     known: Known,
     /// The results of earlier phases, with their numbers.
     earlier: Vec<(usize, Known)>,
+    /// By phase and key, the ids of each seed's trials, in the order of the scenarios.
+    ids: BTreeMap<(usize, Key), BTreeMap<Seed, Vec<String>>>,
     /// Those of the held-out seeds, once a verdict has drawn them.
     pub(crate) weights: Weights,
     hazards: Hazards,
@@ -151,6 +155,7 @@ impl<'a> Trials<'a> {
             variants: BTreeMap::new(),
             known: BTreeMap::new(),
             earlier: Vec::new(),
+            ids: BTreeMap::new(),
             weights: Weights::new(),
             hazards: Vec::new(),
             criteria: plan.criteria.clone(),
@@ -215,14 +220,16 @@ impl<'a> Trials<'a> {
         self.count += trials as u64;
     }
 
-    /// The mean of a figure for each of two inputs that are no candidates; `None` if a trial fails.
+    /// The mean of a figure for each of two inputs that are no candidates; `None` if a trial fails. The
+    /// table of trials names them by their `condition`.
     pub(crate) fn compare_others(
         &mut self,
+        condition: &str,
         sides: &[Inputs; 2],
         seeds: &[Seed],
         figure: fn(&Reading) -> f64,
     ) -> Result<Option<[f64; 2]>, Stopped> {
-        let readings = self.table.rows(sides, seeds, self.size)?.concat();
+        let readings = self.table.rows_in(condition, sides, seeds, self.size)?.concat();
         self.count_others(readings.len());
         let Ok(readings) = readings.into_iter().collect::<Result<Vec<_>, _>>() else {
             return Ok(None);
@@ -456,25 +463,28 @@ impl<'a> Trials<'a> {
         let earlier = self.earlier.iter().map(|(phase, known)| (*phase, known));
         let mut all = Vec::new();
         for (phase, known) in earlier.chain([(self.phase, &self.known)]) {
-            for (Key { changes, variant, size }, by_seed) in known {
-                for (&seed, result) in by_seed {
-                    let ran = |scenario, outcome| Ran {
-                        phase,
-                        changes,
-                        variant,
-                        size: *size,
-                        seed,
-                        scenario,
-                        outcome,
-                    };
-                    match result {
-                        Ok(Observed { readings, figures }) => all.extend(
-                            readings
-                                .iter()
-                                .enumerate()
-                                .map(|(at, one)| ran(at, Ok((one, figures)))),
-                        ),
-                        Err(why) => all.push(ran(0, Err(why))),
+            for (key, by_seed) in known {
+                let Key { changes, variant, size } = key;
+                for (&seed, ids) in self.ids.get(&(phase, key.clone())).into_iter().flatten() {
+                    // A phase that was entered twice has its seeds in two parts.
+                    let Some(result) = by_seed.get(&seed) else { continue };
+                    for (scenario, id) in ids.iter().enumerate() {
+                        let outcome = match result {
+                            Ok(Observed { readings, figures }) => {
+                                Ok((&readings[scenario], figures))
+                            }
+                            Err(why) => Err(why.as_str()),
+                        };
+                        all.push(Ran {
+                            id,
+                            phase,
+                            changes,
+                            variant,
+                            size: *size,
+                            seed,
+                            scenario,
+                            outcome,
+                        });
                     }
                 }
             }
@@ -556,7 +566,14 @@ impl<'a> Trials<'a> {
 
         let mut readings = self.table.read(&seeded, self.size)?;
         self.count += readings.len() as u64;
+        let mut ids = seeded
+            .iter()
+            .map(|inputs| Reading::id(inputs, self.size))
+            .collect::<Vec<_>>()
+            .into_iter();
         for run in pending {
+            let own = ids.by_ref().take(run.scenarios.len()).collect();
+            self.ids.entry((self.phase, run.key.clone())).or_default().insert(run.seed, own);
             self.store(run.key, run.seed, readings.drain(..run.scenarios.len()).collect());
         }
         Ok(())

@@ -42,7 +42,7 @@ impl Run<'_> {
     pub(super) fn total_allowance(&self) -> Allowance {
         let Surroundings { began, time, .. } = self.surroundings;
         Allowance {
-            trials: self.plan.trials_max().map(|most| self.read_before + most),
+            trials: self.plan.trials_max().map(|most| self.read.start + most),
             until: time.map(|time| began + time + time / GRACE_ONE_IN),
         }
     }
@@ -53,7 +53,7 @@ impl Run<'_> {
             began + limit.saturating_sub(self.pace().reserve_after(self.plan, share, limit))
         };
         Allowance {
-            trials: self.plan.allowed_until(share).map(|most| self.read_before + most),
+            trials: self.plan.allowed_until(share).map(|most| self.read.start + most),
             until: time.map(until),
         }
     }
@@ -97,7 +97,7 @@ impl Run<'_> {
 
     /// The trials of this search so far. None counts twice.
     pub(super) fn trials_read(&self) -> u64 {
-        self.trials.table.trials_read() - self.read_before
+        self.trials.table.trials_read() - self.read.start
     }
 
     pub(super) fn pace(&self) -> Pace {

@@ -33,6 +33,7 @@ pub(crate) mod second_replicas;
 mod unfinished;
 pub(crate) mod verdict;
 
+use std::ops::Range;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -151,8 +152,9 @@ pub(crate) struct Run<'a> {
     surroundings: Surroundings<'a>,
     /// The share of the budget that is being used.
     share: Share,
-    /// The trials that the table had read before this search.
-    read_before: u64,
+    /// [`Table::trials_read`](hms_study::outcomes::Table::trials_read) before this search, and after its
+    /// last stage. An analysis reads further trials.
+    pub(crate) read: Range<u64>,
     polishing: Polishing,
     /// What the budget has left no room for, in sentences.
     shortfalls: Vec<String>,
@@ -187,7 +189,7 @@ impl<'a> Run<'a> {
             result: None,
             surroundings,
             share: Share::Generations,
-            read_before,
+            read: read_before..read_before,
             polishing: Polishing::default(),
             shortfalls: Vec::new(),
         })
@@ -213,6 +215,13 @@ impl<'a> Run<'a> {
                 Stage::OfferReplicas => self.offer_replicas()?,
                 Stage::Explain => self.explain()?,
                 Stage::Contest => self.contest()?,
+            }
+
+            // The contest runs trials after the result is made.
+            self.read.end = self.trials.table.trials_read();
+            let trials = self.trials_read();
+            if let Some(result) = &mut self.result {
+                result.effort.trials = result.effort.trials.max(trials);
             }
         }
         Ok(())

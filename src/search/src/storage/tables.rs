@@ -20,7 +20,7 @@ pub const VERDICT: &str = "verdict.parquet";
 pub const CURVES: &str = "curves.parquet";
 /// The faults of the held-out seeds, before and after.
 pub const FAULTS: &str = "faults.parquet";
-/// Every trial of a candidate.
+/// Every trial of a search.
 pub const TRIALS: &str = "trials.parquet";
 /// Every candidate that has led one of the searches of a comparison of algorithms.
 pub const LEADERS: &str = "leaders.parquet";

@@ -129,7 +129,8 @@ impl Cases {
     /// if all requests had failed.
     pub fn compare(&self, table: &Table<'_>, stack: &Configuration) -> Result<Judged, Stopped> {
         let changed = self.baseline.with_stack(stack_within(self.baseline.scenario(), stack));
-        let rows = table.rows(&[self.baseline.clone(), changed.clone()], &self.seeds, self.size)?;
+        let sides = [self.baseline.clone(), changed.clone()];
+        let rows = table.rows_in(&self.condition, &sides, &self.seeds, self.size)?;
 
         let impacts = |row: usize| {
             rows[row].iter().map(|reading| Some(Arc::clone(&reading.as_ref().ok()?.impact)))

@@ -554,8 +554,12 @@ impl<'a> Grid<'a> {
                 }
             }
         }
-        let runs = open.iter().map(|(_, site, inputs)| (inputs, self.sites[*site].size));
-        let readings = self.table.read_mixed(&Vec::from_iter(runs))?;
+        let conditions: Vec<String> =
+            self.sites.iter().map(|site| site.fault.condition(site.service.as_deref())).collect();
+        let runs = open
+            .iter()
+            .map(|(_, site, inputs)| (inputs, self.sites[*site].size, conditions[*site].as_str()));
+        let readings = self.table.read_and_log(&Vec::from_iter(runs))?;
         self.trials += open.len();
         for ((side, site, _), reading) in open.into_iter().zip(readings) {
             // A trial that fails only with a change counts as if all requests had failed.

@@ -48,4 +48,4 @@ pub use remote::{Workers, run_job};
 pub use sample::SERVICES_SAMPLED;
 pub use sites::{is_reviewed, screen_on_parts};
 pub use size::{Extent, Size};
-pub use table::{Allowance, Stopped, Table};
+pub use table::{Allowance, Logged, Stopped, Table};

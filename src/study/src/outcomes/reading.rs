@@ -55,8 +55,8 @@ pub struct Reading {
 }
 
 impl Reading {
-    /// Its key in the cache.
-    pub(super) fn id(inputs: &Inputs, size: Size) -> String {
+    /// The id of a trial, which is its key in the cache.
+    pub fn id(inputs: &Inputs, size: Size) -> String {
         let text = format!("reading 8 of {} at {size:?}", inputs.run_id());
         blake3::hash(text.as_bytes()).to_hex()[..32].into()
     }

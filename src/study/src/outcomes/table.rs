@@ -9,6 +9,7 @@ use cpu_time::ThreadTime;
 use hms_inputs::Inputs;
 use hms_inputs::cost::check_memory;
 use hms_machine::Seed;
+use hms_machine::sort::SharedSort;
 use thiserror::Error;
 
 use super::idle::{Closer, Cores};
@@ -37,6 +38,21 @@ pub struct Allowance {
     pub until: Option<Instant>,
 }
 
+/// A trial of a comparison or a grid, whose callers keep only their conclusions.
+#[derive(Clone, Debug)]
+pub struct Logged {
+    /// See [`Reading::id`].
+    pub id: String,
+    /// Its scenario, stack and seed.
+    pub inputs: Inputs,
+    /// How much of it has run.
+    pub size: Size,
+    /// Such as `when cart is slow`; empty if its caller has not said.
+    pub condition: String,
+    /// [`Table::trials_read`] before its batch.
+    pub read_before: u64,
+}
+
 /// The outcomes of all trials so far, and the means to run more.
 pub struct Table<'a> {
     cache: &'a Cache,
@@ -57,6 +73,8 @@ pub struct Table<'a> {
     unread: Mutex<BTreeSet<String>>,
     /// Ids of all trials that were read.
     read: Mutex<BTreeSet<String>>,
+    /// By id, the trials that were first asked for elsewhere than in [`Table::read`].
+    log: Mutex<BTreeMap<String, Logged>>,
     /// For each [class](Size::class) of sizes, the wall-clock seconds of its batches and their new trials.
     times: Mutex<BTreeMap<&'static str, (f64, u64)>>,
     /// The CPU seconds of the trials that could run at the same time, batch by batch.
@@ -89,6 +107,7 @@ impl<'a> Table<'a> {
             is_spent: AtomicBool::new(false),
             unread: Mutex::default(),
             read: Mutex::default(),
+            log: Mutex::default(),
             times: Mutex::default(),
             batches: Mutex::default(),
         })
@@ -158,7 +177,8 @@ impl<'a> Table<'a> {
         &self.runner
     }
 
-    /// The reading of each trial, or why the trial failed: a panic, or too many events.
+    /// The reading of each trial, or why the trial failed: a panic, or too many events. These trials
+    /// are not [logged](Table::logged): that would keep the inputs of every candidate of a search.
     pub fn read(
         &self,
         runs: &[Inputs],
@@ -168,8 +188,42 @@ impl<'a> Table<'a> {
         self.read_mixed(&sized)
     }
 
-    /// Like [`Table::read`], for trials of several sizes.
-    pub(super) fn read_mixed(
+    /// Like [`Table::read`], but logs the trials, each with its size and its condition in words.
+    pub(super) fn read_and_log(
+        &self,
+        runs: &[(&Inputs, Size, &str)],
+    ) -> Result<Vec<Result<Reading, String>>, Stopped> {
+        let read_before = self.trials_read();
+        for &(inputs, size, condition) in runs {
+            let id = Reading::id(inputs, size);
+            if !lock(&self.read).contains(&id) {
+                let condition = condition.to_owned();
+                let trial = Logged { id, inputs: inputs.clone(), size, condition, read_before };
+                lock(&self.log).insert(trial.id.clone(), trial);
+            }
+        }
+
+        let sized: Vec<_> = runs.iter().map(|&(inputs, size, _)| (inputs, size)).collect();
+        self.read_mixed(&sized)
+    }
+
+    /// The trials that were read first as [rows](Table::rows), as cases or in a grid, with their readings.
+    /// They are in the order of their batches, which does not depend on threads.
+    pub fn logged(&self) -> Vec<(Logged, Result<Reading, String>)> {
+        let (read, log) = (lock(&self.read), lock(&self.log));
+        let mut trials: Vec<&Logged> =
+            log.values().filter(|trial| read.contains(&trial.id)).collect();
+        trials.shared_sort_by_key(|trial| trial.read_before);
+
+        let with_reading = |trial: &Logged| {
+            let measured = self.cache.peek(&trial.id)?;
+            Some((trial.clone(), measured.map(|values| Reading::new(values, &trial.inputs))))
+        };
+        trials.into_iter().filter_map(with_reading).collect()
+    }
+
+    /// [`Table::read`] for trials of several sizes.
+    fn read_mixed(
         &self,
         runs: &[(&Inputs, Size)],
     ) -> Result<Vec<Result<Reading, String>>, Stopped> {
@@ -224,8 +278,21 @@ impl<'a> Table<'a> {
         seeds: &[Seed],
         size: Size,
     ) -> Result<Vec<Vec<Result<Reading, String>>>, Stopped> {
-        let runs = rows.iter().flat_map(|row| seeds.iter().map(|seed| row.with_seed(*seed)));
-        let mut readings = self.read(&runs.collect::<Vec<_>>(), size)?.into_iter();
+        self.rows_in("", rows, seeds, size)
+    }
+
+    /// The same in a `condition`, which the [log](Table::logged) names.
+    pub fn rows_in(
+        &self,
+        condition: &str,
+        rows: &[Inputs],
+        seeds: &[Seed],
+        size: Size,
+    ) -> Result<Vec<Vec<Result<Reading, String>>>, Stopped> {
+        let seeded = rows.iter().flat_map(|row| seeds.iter().map(|seed| row.with_seed(*seed)));
+        let seeded: Vec<Inputs> = seeded.collect();
+        let runs: Vec<_> = seeded.iter().map(|inputs| (inputs, size, condition)).collect();
+        let mut readings = self.read_and_log(&runs)?.into_iter();
         Ok(rows.iter().map(|_| readings.by_ref().take(seeds.len()).collect()).collect())
     }
 

@@ -115,7 +115,8 @@ fn gain_with(
         return Ok(None);
     };
     let sides = [BASELINE, winner].map(|side| inputs.with_stack(plan.space.apply(side)));
-    let means = trials.compare_others(&sides, seeds, |reading| reading.error_rate())?;
+    let condition = format!("with {} = {}", fixed.path, fixed.value);
+    let means = trials.compare_others(&condition, &sides, seeds, |reading| reading.error_rate())?;
     Ok(means.and_then(|[before, after]| gain(&[(before, after)])))
 }
 

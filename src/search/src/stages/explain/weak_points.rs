@@ -45,7 +45,8 @@ pub(crate) fn find(
             let Ok(inputs) = plan.faults.inputs(&[crash], 1.0) else { continue };
             let changed = settings::with_setting(stack, &scope, setting, Value::Integer(value));
             let sides = [inputs.clone(), inputs.with_stack(changed)];
-            let means = trials.compare_others(&sides, seeds, |reading| {
+            let condition = format!("when {}", plan.faults.clause(&[crash]));
+            let means = trials.compare_others(&condition, &sides, seeds, |reading| {
                 reading.divisor * reading.requests() * reading.error_rate()
             })?;
             let Some([before, after]) = means.filter(|[before, after]| before - after >= 1.0)
