@@ -133,8 +133,10 @@ fn noise_in_the_error_rate_holds_no_point_of_a_front_back() {
 fn a_rise_of_errors_that_fresh_seeds_confirm_rejects_a_candidate() {
     let bench = with_figures(["2.0 - a", "1.0"]);
     let script = fs::read_to_string(bench.path("known.rhai")).unwrap();
-    let refusing = "random() > if a > 0.55 { 0.6 } else { 0.1 } }";
+    let refusing = "random() > if a > 0.55 { 0.3 } else { 0.1 } }";
     bench.write("known.rhai", &script.replace("true }", refusing));
+    let scenario = fs::read_to_string(bench.path("tiny.toml")).unwrap();
+    bench.write("tiny.toml", &scenario.replace("3/s", "20/s"));
     let top = "objectives = ['script.first']\ngenes = ['script.a']\nseeds.first = 10";
     line(&bench, campaign(&bench, top, "algorithm = 'random'\npopulation = 10")).ok();
 

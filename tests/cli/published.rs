@@ -279,13 +279,17 @@ fn rows_with(trials: &Columns, column: &str, test: impl Fn(&str) -> bool) -> BTr
     texts.filter(|(_, text)| test(text)).map(|(row, _)| row).collect()
 }
 
-/// The table of trials in `out`. It has the trials that were `found`, and the verdict's seeds.
-fn checked_trials(bench: &Bench, found: &Value) -> Columns {
+/// The table of trials in `out`. It has the trials that the answer counts, and the verdict's seeds.
+fn checked_trials(bench: &Bench) -> Columns {
+    let answer = std::fs::read_to_string(bench.path("out/answer.json")).unwrap();
+    let found: Value = serde_json::from_str(&answer).unwrap();
     let trials = table(bench, "trials");
     let ids = BTreeSet::from_iter(trials.text("trial").unwrap());
     assert_eq!(found["trials"], ids.len());
+    let uses = trials.text("trial").unwrap().iter().zip(trials.text("condition").unwrap());
+    assert_eq!(BTreeSet::from_iter(uses).len(), trials.rows);
 
-    for comparison in found["comparisons"].as_array().unwrap() {
+    for comparison in found["conditions"].as_array().unwrap() {
         let in_condition = rows_with(&trials, "condition", |name| comparison["condition"] == name);
         for side in ["baseline", "optimized"] {
             let rows = &in_condition & &rows_with(&trials, "stack", |name| name == side);
@@ -308,10 +312,9 @@ fn the_table_of_trials_has_those_of_the_gate_and_of_its_review() {
         bench.write(name, &format!("{flaky}\n{more}"));
         let search =
             format!("evolve {name} --genes retry,timeout --trials 100 --out out --fresh --json");
-        let found = line(&bench, &search).json();
+        line(&bench, &search).ok();
 
-        let trials = checked_trials(&bench, &found);
-        assert_eq!(found["trials"], trials.rows, "{name}");
+        let trials = checked_trials(&bench);
         let of_gate = rows_with(&trials, "condition", |words| words.starts_with("when "));
         assert!(!of_gate.is_empty(), "{name}");
     }
@@ -321,12 +324,12 @@ fn the_table_of_trials_has_those_of_the_gate_and_of_its_review() {
 fn the_table_of_trials_has_those_of_presets() {
     let bench = with_figures([BOWL, BOWL]);
     let command = campaign(&bench, FIRST, "population = 8\ngenerations = 2");
-    bench.write("other.toml", "extends = 'known.toml'\ntimeout = '7s'");
+    bench.write("other.toml", "extends = 'known.toml'\nhealth.enabled = true");
     let study = std::fs::read_to_string(bench.path("study.toml")).unwrap();
     bench.write("study.toml", &study.replace("presets = []", "presets = ['other.toml']"));
-    let found = line(&bench, command).json();
+    line(&bench, command).ok();
 
-    let trials = checked_trials(&bench, &found);
+    let trials = checked_trials(&bench);
     let held_out = rows_with(&trials, "sample", |name| name == "held_out");
     assert_eq!((&held_out & &rows_with(&trials, "preset", |name| name == "other")).len(), 7);
 }

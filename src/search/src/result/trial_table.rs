@@ -211,7 +211,7 @@ fn add_candidates(frame: &mut Frame, run: &Run<'_>, rows: &[Row<'_>]) {
     let help = "The `id` of its candidate in `history`; null if no generation has made that, and in the verdict \
                 on a pick.";
     frame.counts("candidate", help, |row| ids.get(&(rows[row].phase, rows[row].changes?)).copied());
-    let help = "The name of its preset; null if it is a candidate.";
+    let help = "The name of its preset; null for a candidate, and for any other stack.";
     frame.texts("preset", help, |row| rows[row].preset.map(str::to_owned));
 
     let mut texts: BTreeMap<&Changes, String> = BTreeMap::new();
