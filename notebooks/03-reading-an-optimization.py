@@ -66,7 +66,7 @@ Markdown(report.split("\n## ")[0])
 # %% [markdown]
 # ## Check it yourself
 #
-# The table `trials` has every simulation of a candidate. A figure is the weighted mean of its losses, and the verdict compares
+# The table `trials` has every simulation of the search. A figure is the weighted mean of its losses, and the verdict compares
 # the two stacks on the held-out seeds. Its test flips the signs of their differences, and is corrected for the two objectives.
 
 # %%

@@ -165,6 +165,7 @@ pub(crate) struct Search {
     pub(crate) as_published: bool,
     /// Leaves single additions out, of those that the algorithm has: `near-starts`, `small-broods`,
     /// `hypervolume`, `restarts` and `spans`.
+    #[schemars(with = "Option<Vec<String>>")]
     pub(crate) without: Option<Vec<Addition>>,
     /// New candidates of a generation. An algorithm for vectors also keeps so many.
     #[schemars(range(min = 4, max = 10_000))]

@@ -3,7 +3,6 @@
 use std::fmt::Write as _;
 
 use hms_machine::listed;
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::file::AlgorithmName;
@@ -108,7 +107,7 @@ pub(crate) struct Operators {
 
 listed! {
     /// An addition of HMS to a published algorithm, which `without` leaves out.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
     #[serde(rename_all = "kebab-case")]
     pub(crate) enum Addition {
         /// The first candidates lie near the baseline. Otherwise they are random.

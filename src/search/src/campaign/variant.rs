@@ -43,6 +43,7 @@ pub struct Variant {
     pub(crate) as_published: Option<bool>,
     /// As in `[search]`.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<String>>")]
     pub(crate) without: Option<Vec<Addition>>,
     /// As in `[search]`.
     #[serde(skip_serializing_if = "Option::is_none")]
