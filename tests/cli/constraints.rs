@@ -101,9 +101,9 @@ fn a_probability_is_mended_by_fewer_seeds_that_break_the_limit_whatever_the_mean
     assert_eq!(found["recommended"]["name"], "knee", "{found}");
 }
 
-/// With seed 1, chance exceeds that interval, and the front lacks this point.
+/// On the first search seeds, chance carries the errors of a short heartbeat beyond their interval.
 #[test]
-fn noise_within_its_interval_holds_no_point_of_a_front_back() {
+fn noise_in_the_error_rate_holds_no_point_of_a_front_back() {
     let bench = Bench::new();
     bench.write(
         "bursts.toml",
@@ -115,7 +115,7 @@ fn noise_within_its_interval_holds_no_point_of_a_front_back() {
     );
     let search =
         "evolve bursts.toml --genes health --objective time_to_detect --objective false_alarms";
-    let found = line(&bench, &format!("{search} --trials 400 --seed 11 --no-stress --json")).json();
+    let found = line(&bench, &format!("{search} --trials 400 --no-stress --json")).json();
 
     // A heartbeat of 25 ms with a pause of 200 ms halves the time, with a fifth fewer alarms.
     let share = |point: &serde_json::Value, at: usize| {
@@ -127,4 +127,21 @@ fn noise_within_its_interval_holds_no_point_of_a_front_back() {
         "{}",
         found["front"]
     );
+}
+
+#[test]
+fn a_rise_of_errors_that_fresh_seeds_confirm_rejects_a_candidate() {
+    let bench = with_figures(["2.0 - a", "1.0"]);
+    let script = fs::read_to_string(bench.path("known.rhai")).unwrap();
+    let refusing = "random() > if a > 0.55 { 0.3 } else { 0.1 } }";
+    bench.write("known.rhai", &script.replace("true }", refusing));
+    let scenario = fs::read_to_string(bench.path("tiny.toml")).unwrap();
+    bench.write("tiny.toml", &scenario.replace("3/s", "20/s"));
+    let top = "objectives = ['script.first']\ngenes = ['script.a']\nseeds.first = 10";
+    line(&bench, campaign(&bench, top, "algorithm = 'random'\npopulation = 10")).ok();
+
+    assert_eq!(table(&bench, "front").number("script.a").unwrap()[0], 0.5);
+    let trials = table(&bench, "trials");
+    let mut rows = trials.text("sample").unwrap().iter().zip(trials.text("overrides").unwrap());
+    assert!(rows.any(|(sample, changes)| sample == "other" && changes.contains("a = 1")));
 }

@@ -75,6 +75,11 @@ fn a_key_changes_the_run_or_is_refused() {
         "mutation = 'undirected'",
         "mutation_rate = 0.9",
         "window = 1",
+        "without = ['near-starts']",
+        "without = ['small-broods']",
+        "without = ['hypervolume']",
+        "without = ['restarts']",
+        "without = ['spans']",
         PUBLISHED,
         "[islands]\ncount = 2",
     ];
@@ -87,9 +92,13 @@ fn a_key_changes_the_run_or_is_refused() {
     let mut idle = Vec::new();
     for algorithm in BTreeSet::from_iter(of_one.iter().copied().chain(hms_search::algorithms(2))) {
         let objectives = if of_one.contains(&algorithm) { FIRST } else { BOTH };
+        // CMA-ES starts again only once it has converged.
+        let generations = if algorithm == "cma-es" { 40 } else { 4 };
         let run = |key: &str| {
             let population = if key.starts_with("population") { "" } else { "population = 12" };
-            let keys = format!("algorithm = '{algorithm}'\ngenerations = 4\n{population}\n{key}");
+            let keys = format!(
+                "algorithm = '{algorithm}'\ngenerations = {generations}\n{population}\n{key}"
+            );
             let ended = line(&bench, campaign(&bench, objectives, &keys));
             if ended.code == Some(2) {
                 let name = key.split([' ', '\n']).next().unwrap();
@@ -109,11 +118,37 @@ fn a_key_changes_the_run_or_is_refused() {
 }
 
 #[test]
+fn an_addition_that_is_left_out_changes_a_front_and_is_no_longer_named_or_counted() {
+    let bench = with_figures(CONCAVE);
+    let run = |without: &str| {
+        let keys = format!("algorithm = 'nsga2'\npopulation = 10\ngenerations = 8\n{without}");
+        let found = search(&bench, BOTH, &keys).to_string();
+        let history = table(&bench, "history").text("overrides").unwrap().to_vec();
+        (found, history, last(&table(&bench, "generations"), "selections"))
+    };
+
+    let (found, history, selections) = run("");
+    for (addition, phrase) in [
+        ("near-starts", "starts near the baseline"),
+        ("hypervolume", "thinning by hypervolume"),
+        ("small-broods", "selection after each fifth"),
+    ] {
+        let (other, other_history, fewer) = run(&format!("without = ['{addition}']"));
+        assert!(found.contains(phrase) && !other.contains(phrase), "{other}");
+        assert_ne!(history, other_history, "{addition}");
+        assert!(addition != "small-broods" || 2.0 * fewer < selections, "{fewer}, {selections}");
+    }
+}
+
+#[test]
 fn a_key_that_does_not_fit_is_refused_with_those_that_do() {
     let bench = with_figures([BOWL, BOWL]);
     let range = |scale: &str| format!("ranges.'script.a' = {{ low = 0.0, scale = '{scale}' }}");
     for (top, keys, message) in [
         ("", "algorithm = 'cma-es'\ncrossover = 'blend'", "one of population, as_published"),
+        ("", "algorithm = 'nsga2'\nwithout = ['restarts']", "some of near-starts, small-broods"),
+        ("", "algorithm = 'cma-es'\nwithout = ['restarts']\nas_published = true", "no effect"),
+        ("", "algorithm = 'spea2'\nwithout = ['small-broods']\nwindow = 2", "`window` has no"),
         ("", PUBLISHED, "`guided` is HMS's own algorithm"),
         ("seeds.race = 'test'", "algorithm = 'nsga2'\nas_published = true", "`race` has no effect"),
         ("islands.count = 3", "as_published = true\npopulation = 16", "population = 18"),
@@ -236,6 +271,67 @@ fn the_rates_of_generational_adapt() {
     let rates = ["near", "exchange", "mutation", "step"]
         .map(|name| last(&generations, &format!("rate_{name}")));
     assert!(rates.iter().any(|rate| (rate - 0.25).abs() > 0.01), "{rates:?}");
+}
+
+/// The rows of the table of trials in `out` whose text in a column passes a test.
+fn rows_with(trials: &Columns, column: &str, test: impl Fn(&str) -> bool) -> BTreeSet<usize> {
+    let texts = trials.text(column).unwrap().iter().enumerate();
+    texts.filter(|(_, text)| test(text)).map(|(row, _)| row).collect()
+}
+
+/// The table of trials in `out`. It has the trials that the answer counts, and the verdict's seeds.
+fn checked_trials(bench: &Bench) -> Columns {
+    let answer = std::fs::read_to_string(bench.path("out/answer.json")).unwrap();
+    let found: Value = serde_json::from_str(&answer).unwrap();
+    let trials = table(bench, "trials");
+    let ids = BTreeSet::from_iter(trials.text("trial").unwrap());
+    assert_eq!(found["trials"], ids.len());
+    let uses = trials.text("trial").unwrap().iter().zip(trials.text("condition").unwrap());
+    assert_eq!(BTreeSet::from_iter(uses).len(), trials.rows);
+
+    for comparison in found["conditions"].as_array().unwrap() {
+        let in_condition = rows_with(&trials, "condition", |name| comparison["condition"] == name);
+        for side in ["baseline", "optimized"] {
+            let rows = &in_condition & &rows_with(&trials, "stack", |name| name == side);
+            assert_eq!(comparison["seeds"], rows.len(), "{side} in {comparison}");
+        }
+    }
+    trials
+}
+
+#[test]
+fn the_table_of_trials_has_those_of_the_gate_and_of_its_review() {
+    let bench = Bench::new();
+    let flaky = "version = 1\nstack = 'envoy'\nrun = { duration = '20s', running = true }\ncluster.nodes = 2\n\
+         service = [{ name = 'api', replicas = 2, wait = '20ms', errors = 0.2 }]\n\
+         load = [{ name = 'users', service = 'api', arrivals = '5/s', timeout = '10s' }]";
+    for (name, more) in [
+        ("stated.toml", "fault = [{ kind = 'crash', at = '5s', for = '5s' }]"),
+        ("drawn.toml", "[episodes]"),
+    ] {
+        bench.write(name, &format!("{flaky}\n{more}"));
+        let search =
+            format!("evolve {name} --genes retry,timeout --trials 100 --out out --fresh --json");
+        line(&bench, &search).ok();
+
+        let trials = checked_trials(&bench);
+        let of_gate = rows_with(&trials, "condition", |words| words.starts_with("when "));
+        assert!(!of_gate.is_empty(), "{name}");
+    }
+}
+
+#[test]
+fn the_table_of_trials_has_those_of_presets() {
+    let bench = with_figures([BOWL, BOWL]);
+    let command = campaign(&bench, FIRST, "population = 8\ngenerations = 2");
+    bench.write("other.toml", "extends = 'known.toml'\nhealth.enabled = true");
+    let study = std::fs::read_to_string(bench.path("study.toml")).unwrap();
+    bench.write("study.toml", &study.replace("presets = []", "presets = ['other.toml']"));
+    line(&bench, command).ok();
+
+    let trials = checked_trials(&bench);
+    let held_out = rows_with(&trials, "sample", |name| name == "held_out");
+    assert_eq!((&held_out & &rows_with(&trials, "preset", |name| name == "other")).len(), 7);
 }
 
 #[test]

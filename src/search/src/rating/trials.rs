@@ -13,11 +13,11 @@ use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_machine::sort::SharedSort;
 use hms_study::outcomes::{
-    Allowance, Cases, Figure, Occasion, Paired, Reading, Size, Stopped, Table, Weights, ranked,
+    Allowance, Cases, Figure, Occasion, Paired, Reading, Size, Stopped, Table, Weights,
 };
 use hms_study::trials::Measured;
 
-use super::hazard::{CASES, Hazard};
+use super::hazard::Hazard;
 use super::recovery;
 use crate::genes::space::Changes;
 use crate::goals::figures::Figures;
@@ -80,8 +80,10 @@ struct Observed {
 
 type Known = BTreeMap<Key, BTreeMap<Seed, TrialResult>>;
 
-/// One trial.
+/// One trial of a candidate.
 pub(crate) struct Ran<'t> {
+    /// See [`Reading::id`].
+    pub(crate) id: &'t str,
     pub(crate) phase: usize,
     pub(crate) changes: &'t Changes,
     pub(crate) variant: &'t Variant,
@@ -134,6 +136,8 @@ pub(crate) struct Trials<'a> {
     known: Known,
     /// The results of earlier phases, with their numbers.
     earlier: Vec<(usize, Known)>,
+    /// By phase and key, the ids of each seed's trials, in the order of the scenarios.
+    ids: BTreeMap<(usize, Key), BTreeMap<Seed, Vec<String>>>,
     /// Those of the held-out seeds, once a verdict has drawn them.
     pub(crate) weights: Weights,
     hazards: Hazards,
@@ -151,6 +155,7 @@ impl<'a> Trials<'a> {
             variants: BTreeMap::new(),
             known: BTreeMap::new(),
             earlier: Vec::new(),
+            ids: BTreeMap::new(),
             weights: Weights::new(),
             hazards: Vec::new(),
             criteria: plan.criteria.clone(),
@@ -215,14 +220,16 @@ impl<'a> Trials<'a> {
         self.count += trials as u64;
     }
 
-    /// The mean of a figure for each of two inputs that are no candidates; `None` if a trial fails.
+    /// The mean of a figure for each of two inputs that are no candidates; `None` if a trial fails. The
+    /// table of trials names them by their `condition`.
     pub(crate) fn compare_others(
         &mut self,
+        condition: &str,
         sides: &[Inputs; 2],
         seeds: &[Seed],
         figure: fn(&Reading) -> f64,
     ) -> Result<Option<[f64; 2]>, Stopped> {
-        let readings = self.table.rows(sides, seeds, self.size)?.concat();
+        let readings = self.table.rows_in(condition, sides, seeds, self.size)?.concat();
         self.count_others(readings.len());
         let Ok(readings) = readings.into_iter().collect::<Result<Vec<_>, _>>() else {
             return Ok(None);
@@ -345,6 +352,9 @@ impl<'a> Trials<'a> {
             let [before, after] =
                 [BASELINE, changes].map(|side| self.mean(side, (condition, &seeds)));
             let (before, after) = before.ok().zip(after.ok()).filter(|_| !seeds.is_empty())?;
+            if self.known_violation(changes, (condition, &seeds)) == 0.0 {
+                return None;
+            }
 
             let judged = self.criteria.beyond_chance(&before, &after);
             let is_exceeded =
@@ -390,47 +400,12 @@ impl<'a> Trials<'a> {
             }
             Hazard::AnyLength(stall) => stall.clone().excess(self, changes)?,
             Hazard::Limits(condition, seeds) => {
-                self.violation(changes, (*condition, &seeds.clone()))?
+                self.unconfirmed_violation(changes, (*condition, &seeds.clone()))?
             }
         };
 
         self.hazards[position].1.insert(changes.clone(), excess);
         Ok(excess)
-    }
-
-    /// Runs a candidate, and returns by how much it exceeds the limits; 0 if it keeps them.
-    pub(crate) fn violation(
-        &mut self,
-        changes: &Changes,
-        batch: (Condition, &[Seed]),
-    ) -> Result<f64, Stopped> {
-        self.run(std::slice::from_ref(changes), &[batch])?;
-        Ok(self.known_violation(changes, batch))
-    }
-
-    /// A candidate's violation on seeds that it has run; infinite if one of its trials has failed.
-    /// A baseline that fails leaves nothing to compare with, which the verdict reports.
-    pub(crate) fn known_violation(&self, changes: &Changes, batch: (Condition, &[Seed])) -> f64 {
-        match [BASELINE, changes].map(|side| self.mean(side, batch)) {
-            [Ok(before), Ok(after)] => self.criteria.violation_in(batch.0, &before, &after),
-            [Err(_), _] => 0.0,
-            [Ok(_), Err(_)] => f64::INFINITY,
-        }
-    }
-
-    /// The few seeds on which a candidate exceeds a limit most, among some that it has run.
-    pub(crate) fn seeds_beyond_limits(
-        &self,
-        changes: &Changes,
-        (condition, seeds): (Condition, &[Seed]),
-    ) -> Vec<Seed> {
-        let excess = |seed: &Seed| self.known_violation(changes, (condition, &[*seed]));
-        let mut worst = ranked(seeds.iter().copied(), excess);
-        worst.truncate(CASES);
-
-        // The limits apply to means, so the worst single seeds need not exceed one together.
-        let still_shows = self.known_violation(changes, (condition, &worst)) > 0.0;
-        if still_shows { worst } else { seeds.to_vec() }
     }
 
     /// Sets the objectives, which may depend on the first trials of the baseline.
@@ -444,6 +419,15 @@ impl<'a> Trials<'a> {
 
     pub(crate) fn criteria(&self) -> &Criteria {
         &self.criteria
+    }
+
+    /// Whether a candidate and the baseline have run all seeds of a batch.
+    pub(super) fn has_run(&self, changes: &Changes, batch: (Condition, &[Seed])) -> bool {
+        let (condition, seeds) = batch;
+        [BASELINE, changes].into_iter().all(|side| {
+            let known = self.known.get(&self.key(side, condition));
+            known.is_some_and(|known| seeds.iter().all(|seed| known.contains_key(seed)))
+        })
     }
 
     /// Those of the seeds on which a candidate has run the scenario.
@@ -479,25 +463,28 @@ impl<'a> Trials<'a> {
         let earlier = self.earlier.iter().map(|(phase, known)| (*phase, known));
         let mut all = Vec::new();
         for (phase, known) in earlier.chain([(self.phase, &self.known)]) {
-            for (Key { changes, variant, size }, by_seed) in known {
-                for (&seed, result) in by_seed {
-                    let ran = |scenario, outcome| Ran {
-                        phase,
-                        changes,
-                        variant,
-                        size: *size,
-                        seed,
-                        scenario,
-                        outcome,
-                    };
-                    match result {
-                        Ok(Observed { readings, figures }) => all.extend(
-                            readings
-                                .iter()
-                                .enumerate()
-                                .map(|(at, one)| ran(at, Ok((one, figures)))),
-                        ),
-                        Err(why) => all.push(ran(0, Err(why))),
+            for (key, by_seed) in known {
+                let Key { changes, variant, size } = key;
+                for (&seed, ids) in self.ids.get(&(phase, key.clone())).into_iter().flatten() {
+                    // A phase that was entered twice has its seeds in two parts.
+                    let Some(result) = by_seed.get(&seed) else { continue };
+                    for (scenario, id) in ids.iter().enumerate() {
+                        let outcome = match result {
+                            Ok(Observed { readings, figures }) => {
+                                Ok((&readings[scenario], figures))
+                            }
+                            Err(why) => Err(why.as_str()),
+                        };
+                        all.push(Ran {
+                            id,
+                            phase,
+                            changes,
+                            variant,
+                            size: *size,
+                            seed,
+                            scenario,
+                            outcome,
+                        });
                     }
                 }
             }
@@ -579,7 +566,14 @@ impl<'a> Trials<'a> {
 
         let mut readings = self.table.read(&seeded, self.size)?;
         self.count += readings.len() as u64;
+        let mut ids = seeded
+            .iter()
+            .map(|inputs| Reading::id(inputs, self.size))
+            .collect::<Vec<_>>()
+            .into_iter();
         for run in pending {
+            let own = ids.by_ref().take(run.scenarios.len()).collect();
+            self.ids.entry((self.phase, run.key.clone())).or_default().insert(run.seed, own);
             self.store(run.key, run.seed, readings.drain(..run.scenarios.len()).collect());
         }
         Ok(())
