@@ -1,8 +1,8 @@
 # %% [markdown]
 # # Train a controller
 #
-# In the scenario `brownout`, up to three servers make the optional content of a web page. A server takes two minutes to start, and
-# a *dimmer* decides how many pages get that content. Here an agent learns how many servers to run, and how far to dim.
+# In the scenario `brownout`, up to three servers make the optional content of a web page. A server takes two minutes to start,
+# and a *dimmer* decides how many pages get that content. Here an agent learns how many servers to run, and how far to dim.
 #
 # To keep the training short, the load rises to 70 requests a second and falls again in 30 minutes, in place of 105.
 
@@ -99,8 +99,7 @@ print(f"{numpy.mean(of_fixed):.1f} for {fixed}")
 print(f"{numpy.mean(of_agent):.1f} for the agent: {gain:+.1f} (95 % CI {low:+.1f} to {high:+.1f})")
 
 pyplot.plot(["fixed", "agent"], [of_fixed, of_agent], "o-")
-pyplot.ylabel("mean utility of a period");
-
+pyplot.ylabel("mean utility of a period")
 # %% [markdown]
 # The last run shows what it has learned: it saves servers at low load, and starts them before the latency rises.
 

@@ -60,7 +60,9 @@ class ControlEnv(gymnasium.Env[Observation, Action]):
         self._names = [name for name, *_ in services]
         self.observation_space = _dict({name: _space_of_service(most) for name, _, most, _ in services})
         actions: dict[str, Mapping[str, spaces.Space[Any]]] = {
-            "replicas": {name: spaces.Discrete(most - fewest + 1, start=fewest) for name, fewest, most, _ in services if most > fewest},
+            "replicas": {
+                name: spaces.Discrete(most - fewest + 1, start=fewest) for name, fewest, most, _ in services if most > fewest
+            },
             "dimmer": {name: _number_up_to(1.0) for name, *_, has_dimmer in services if has_dimmer},
             "settings": settings or {},
         }

@@ -67,9 +67,9 @@ fn size(plan: &SearchCampaign, problem: &SearchPlan) -> String {
         return format!("{} genes; {}", plan.gene_count(), compared.text());
     }
     format!(
-        "{} genes, {} objectives, {} presets, up to {} generations of {}; about {} trials",
+        "{} genes, {}, {} presets, up to {} generations of {}; about {} trials",
         plan.gene_count(),
-        plan.goals.targets.len(),
+        hms_machine::format::counted(plan.goals.targets.len(), "objective"),
         plan.presets.len(),
         plan.settings.generations,
         plan.settings.population,

@@ -229,10 +229,10 @@ fn size(plan: &SearchPlan) -> String {
     let trials = grouped(plan.expected_trials().next_multiple_of(100));
     let most = plan.trials_max().map(|most| format!(", at most {}", grouped(most)));
     format!(
-        "{}, from {}: {} settings to tune, about {trials} trials{}",
+        "{}, from {}: {} to tune, about {trials} trials{}",
         plan.inputs().scenario().name,
         plan.baseline,
-        plan.genes().len(),
+        hms_machine::format::counted(plan.genes().len(), "setting"),
         most.unwrap_or_default()
     )
 }

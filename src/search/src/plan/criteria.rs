@@ -26,6 +26,14 @@ use crate::goals::{self, CLIENTS, Goals};
 const NOISY_LIMITS: [Constraint; 3] =
     [Constraint::ErrorRate, Constraint::AsyncCalls, Constraint::TailLatency];
 
+/// What a controller spends. If its script states the objective, that weighs them.
+const WEIGHED_BY_UTILITY: [Constraint; 4] = [
+    Constraint::Replicas,
+    Constraint::FullResponses,
+    Constraint::MedianLatency,
+    Constraint::TailLatency,
+];
+
 /// The objectives and constraints of a search.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Criteria {
@@ -43,7 +51,8 @@ pub(crate) struct Criteria {
     pub(crate) family: Option<Arc<Scenario>>,
     /// The objectives and constraints of a campaign. The latter bind in its scenarios only.
     pub(crate) stated: Option<Arc<Goals>>,
-    /// The objectives whose built-in limits a campaign removes, or replaces by its own.
+    /// The objectives whose built-in limits a campaign removes or replaces by its own, or that a
+    /// controller's utility weighs.
     lifted: Vec<String>,
     /// Whether only what the user has stated counts: no price, and no built-in limit.
     pub(crate) is_bare: bool,
@@ -91,7 +100,12 @@ impl Criteria {
     ) -> Self {
         let heals = inputs.stack().systems.is_empty();
         let family = Some(inputs.stated_scenario().clone()).filter(|scenario| scenario.is_family());
+        let mut parts = objectives.iter().flat_map(|objective| &objective.0.parts);
+        let has_utility = hms_trial::control::period(inputs.stack()).is_some()
+            && parts.any(|(part, _)| part.name.starts_with(hms_stack::script::PREFIX));
+        let weighed = WEIGHED_BY_UTILITY.into_iter().filter(|_| has_utility);
         Criteria {
+            lifted: weighed.map(|cost| cost.objectives()[0].name().to_owned()).collect(),
             objectives,
             allows_duplicates,
             heals,
