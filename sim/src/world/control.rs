@@ -31,8 +31,19 @@ pub type Controller<M> = fn(&mut World<M>, &mut Scheduler<Event>);
 pub struct ControlLog {
     /// In order.
     pub periods: Vec<Arc<Observation>>,
-    /// The actions that have changed something, in order, such as `web: replicas 2 → 3`.
-    pub actions: Vec<(Instant, String)>,
+    /// The actions that have changed something, in order.
+    pub actions: Vec<ActionRow>,
+}
+
+/// What a controller has changed.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ActionRow {
+    /// True time.
+    pub at: Instant,
+    /// The change, such as `web: replicas 2 → 3`.
+    pub text: String,
+    /// Whether it has asked for more replicas, which causes no outage.
+    pub adds_replicas: bool,
 }
 
 /// What a controller keeps in the world, so that a copy of the world has it too.

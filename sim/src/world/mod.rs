@@ -85,7 +85,7 @@ use crate::network::Network;
 use crate::services::placement::Placement;
 
 pub use calls::Ending;
-pub use control::{ControlLog, ControlState, Controller};
+pub use control::{ActionRow, ControlLog, ControlState, Controller};
 pub use event::Event;
 pub use extrapolation::Mark;
 pub use footprint::{AttemptFailure, CallFootprint, ServiceFootprint};

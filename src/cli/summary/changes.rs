@@ -8,6 +8,7 @@ use hms_machine::change::{ChangeId, ChangeStep};
 use hms_machine::format::{self, clock};
 use hms_machine::sort::SharedSort;
 use hms_scenario::model::Scenario;
+use hms_sim::world::ActionRow;
 use hms_trial::Outcome;
 use hms_trial::checkers::changes::{Change, Changes};
 
@@ -20,13 +21,13 @@ const SHOWN: usize = 24;
 const SHOWN_BRIEF: usize = 4;
 
 /// The first actions of a controller.
-fn write_actions(text: &mut String, actions: &[(hms_machine::Instant, String)], listed: usize) {
+fn write_actions(text: &mut String, actions: &[ActionRow], listed: usize) {
     if actions.is_empty() {
         return;
     }
     let _ = writeln!(text, "{}", paint(Style::Strong, "Actions of the controller"));
-    for (at, action) in actions.iter().take(listed) {
-        let _ = writeln!(text, " {:>7}  {action}", clock(*at));
+    for action in actions.iter().take(listed) {
+        let _ = writeln!(text, " {:>7}  {}", clock(action.at), action.text);
     }
     if actions.len() > listed {
         let _ = writeln!(text, " … and {} more (all in the table changes)", actions.len() - listed);

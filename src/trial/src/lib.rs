@@ -399,10 +399,12 @@ impl Trial {
         let mut recoveries = recovery::collect(trace);
         recovery::note_successes(&mut recoveries, &harm);
         let history = changes.as_ref().map_or(&[][..], |changes| &changes.history);
+        let actions = recorder.control.actions.iter().filter(|action| !action.adds_replicas);
         let in_force: Vec<_> = history
             .iter()
             .filter_map(|change| Some((change.name.as_str(), change.in_force()?)))
             .chain(releases_in_force(&schedule, &recorder, end))
+            .chain(actions.map(|action| (action.text.as_str(), action.at..action.at)))
             .collect();
 
         // Incidents come first, because checkers ask which fault explains an alarm or a cascade.

@@ -61,7 +61,7 @@ fn seen(outcome: &Outcome, service: usize, second: f64) -> ServiceMetrics {
 }
 
 fn actions(outcome: &Outcome) -> Vec<&str> {
-    outcome.recorder.control.actions.iter().map(|(_, text)| text.as_str()).collect()
+    outcome.recorder.control.actions.iter().map(|action| action.text.as_str()).collect()
 }
 
 #[test]
@@ -154,7 +154,8 @@ fn the_dimmer_multiplies_the_chance_of_optional_calls() {
 
     // Dimming is not free: of 2,000 requests, 40 % lack a part that they would have had.
     assert!((720..880).contains(&outcome.recorder.total.degraded));
-    assert_eq!((outcome.recorder.total.failed, outcome.outages.len()), (0, 0));
+    assert_eq!(outcome.recorder.total.failed, 0);
+    assert_eq!(outcome.outages[0].causes[0].name, "ads: dimmer 1 → 0.2");
 }
 
 #[test]

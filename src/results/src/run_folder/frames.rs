@@ -445,13 +445,13 @@ fn changes(run_id: &str, inputs: &Inputs, outcome: &Outcome) -> DataFrame {
         applied: change.applied(),
         error_rates: change.applied().map_or([None; 2], |at| periods.error_rates(at)),
     });
-    let set = outcome.recorder.control.actions.iter().zip(0..).map(|((at, text), id)| ChangeRow {
-        at: *at,
+    let set = outcome.recorder.control.actions.iter().zip(0..).map(|(action, id)| ChangeRow {
+        at: action.at,
         id,
         name: CONTROLLER,
         state: Some(SET),
-        reason: text.clone(),
-        applied: Some(*at),
+        reason: action.text.clone(),
+        applied: Some(action.at),
         error_rates: [None; 2],
     });
     let mut rows = Vec::from_iter(pushed.chain(set));

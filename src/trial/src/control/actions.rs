@@ -8,7 +8,7 @@ use hms_machine::{Duration, ServiceId};
 use hms_scenario::model::{CallMode, Scenario};
 use hms_scenario::{Problem, parse_time};
 use hms_sim::kernel::Scheduler;
-use hms_sim::world::{Event, World};
+use hms_sim::world::{ActionRow, Event, World};
 use hms_stack::overrides::{REPLICAS, Scope};
 use hms_stack::{Configuration, Node, Tunable, Value, document};
 
@@ -52,24 +52,28 @@ pub(super) fn carry_out(
             .map_err(|cause| Mistake { action: position, cause })?;
     }
 
-    let mut done = change_settings(checked.settings, world, kernel)?;
+    let at = kernel.now();
+    let row = |text| ActionRow { at, text, adds_replicas: false };
+    let changed = change_settings(checked.settings, world, kernel)?;
+    let mut done: Vec<_> = changed.into_iter().map(row).collect();
     let name = |service: ServiceId| &scenario.services[service.index()].name;
     for (service, replicas) in checked.replicas {
         let before = world.set_replicas(service, replicas, kernel);
         if before != replicas {
             let has_autoscaler = scenario.services[service.index()].autoscaler.is_some();
             let what = if has_autoscaler { "fewest replicas" } else { "replicas" };
-            done.push(format!("{}: {what} {before} → {replicas}", name(service)));
+            let text = format!("{}: {what} {before} → {replicas}", name(service));
+            done.push(ActionRow { adds_replicas: replicas > before, ..row(text) });
         }
     }
     for (service, dimmer) in checked.dimmers {
         let before = world.set_dimmer(service, dimmer);
         if before != dimmer {
             let [before, after] = [before, dimmer].map(|share| (1e4 * share).round() / 1e4);
-            done.push(format!("{}: dimmer {before} → {after}", name(service)));
+            done.push(row(format!("{}: dimmer {before} → {after}", name(service))));
         }
     }
-    world.recorder.control.actions.extend(done.into_iter().map(|text| (kernel.now(), text)));
+    world.recorder.control.actions.extend(done);
     Ok(())
 }
 

@@ -173,7 +173,7 @@ impl Saturated<'_> {
             ((row.replicas as usize) < *before).then_some((row.at, ()))
         });
         let held = held_clause(self.evidence, self.service, *at);
-        let has_acted = outcome.recorder.control.actions.iter().any(|(acted, _)| acted == at);
+        let has_acted = outcome.recorder.control.actions.iter().any(|action| action.at == *at);
         let scaler = if has_acted { "controller" } else { "autoscaler" };
         self.suspect(Mechanism::ShrinkingAutoscaler, moments, |_, ()| {
             format!(
