@@ -290,6 +290,14 @@ impl Criteria {
         Cow::Owned(Figures { error_rate, async_error_rate, latency_p99, ..candidate.clone() })
     }
 
+    /// Whether a noisy figure exceeds its limit on average, and is above the baseline's beyond chance.
+    pub(crate) fn has_noisy_rise(&self, baseline: &Figures, candidate: &Figures) -> bool {
+        let judged = self.beyond_chance(baseline, candidate);
+        self.binding().filter(|limit| NOISY_LIMITS.contains(limit)).any(|limit| {
+            limit.violation(baseline, candidate) > 0.0 && limit.of(&judged) > limit.of(baseline)
+        })
+    }
+
     /// The part of [`Criteria::violation_in`] that needs no confirmation: what is left if the noisy
     /// figures are the baseline's.
     pub(crate) fn sure_violation_in(

@@ -71,18 +71,25 @@ impl<'a> Trials<'a> {
             return violation.total;
         }
 
-        let again = self.violation_of(changes, fresh);
-        let is_confirmed = again.has_noisy_part() || again.total.is_infinite();
+        // The batch has shown how large the rise is, so the fresh seeds only have to rule out chance. If they
+        // too had to clear the limit by their interval, many real violations would pass.
+        let is_confirmed = match [BASELINE, changes].map(|side| self.mean(side, fresh)) {
+            [Ok(before), Ok(after)] => {
+                self.criteria().has_noisy_rise(&before, &after)
+                    || self.violation_of(changes, fresh).has_noisy_part()
+            }
+            _ => true,
+        };
         if is_confirmed { violation.total } else { violation.sure }
     }
 
     /// The seeds on which candidates like one that exceeds a limit in a batch are tried first. For a noisy
-    /// limit, these are the seeds that have confirmed it.
+    /// limit, these are the fresh seeds, if they show the violation by themselves.
     pub(crate) fn seeds_of_hurdle(&self, changes: &Changes, batch: Batch<'_>) -> Vec<Seed> {
         let fresh = self.confirmation(batch.0);
-        let is_confirmed =
-            self.violation_of(changes, batch).is_in_doubt() && self.has_run(changes, fresh);
-        if is_confirmed { fresh.1.to_vec() } else { self.seeds_beyond_limits(changes, batch) }
+        let is_in_doubt = |batch| self.violation_of(changes, batch).is_in_doubt();
+        let shows_again = is_in_doubt(batch) && self.has_run(changes, fresh) && is_in_doubt(fresh);
+        if shows_again { fresh.1.to_vec() } else { self.seeds_beyond_limits(changes, batch) }
     }
 
     /// The few seeds on which a candidate exceeds a limit most, among some that it has run. A noisy limit
