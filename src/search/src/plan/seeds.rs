@@ -195,7 +195,11 @@ impl Seeds {
             validation_others: validation
                 .div_ceil(VALIDATION_ONE_IN)
                 .min(scale * VALIDATION_OTHERS_MAX),
-            confirmation: draw(episodes.as_deref(), &of_limits, members.max(HELD_OUT_OTHERS)),
+            confirmation: draw(
+                episodes.as_deref(),
+                &of_limits,
+                (search_max + validation).max(HELD_OUT_OTHERS),
+            ),
             held_out_min,
             held_out_max,
             held_out_watched,
@@ -239,12 +243,9 @@ impl Seeds {
     }
 
     /// The seeds that confirm a limit which chance may have broken. No candidate is selected on them.
-    /// They are as many as a member has in the scenario, or a closer look elsewhere.
-    pub(crate) fn of_confirmation(&self, condition: Condition) -> &[Seed] {
-        match condition {
-            Condition::Scenario => &self.confirmation,
-            _ => &self.confirmation[..HELD_OUT_OTHERS],
-        }
+    /// They are as many as have `shown` it, since fewer must not overrule more.
+    pub(crate) fn of_confirmation(&self, shown: usize) -> &[Seed] {
+        &self.confirmation[..shown.clamp(HELD_OUT_OTHERS, self.confirmation.len())]
     }
 
     /// So many seeds of another master seed, spread over the episodes as its own are.

@@ -47,7 +47,7 @@ impl<'a> Trials<'a> {
         let candidate = std::slice::from_ref(changes);
         self.run(candidate, &[batch])?;
         if self.violation_of(changes, batch).is_in_doubt() {
-            self.run(candidate, &[self.confirmation(batch.0)])?;
+            self.run(candidate, &[self.confirmation(batch)])?;
         }
         Ok(self.known_violation(changes, batch))
     }
@@ -66,7 +66,7 @@ impl<'a> Trials<'a> {
     /// confirmation have cleared it.
     pub(crate) fn known_violation(&self, changes: &Changes, batch: Batch<'_>) -> f64 {
         let violation = self.violation_of(changes, batch);
-        let fresh = self.confirmation(batch.0);
+        let fresh = self.confirmation(batch);
         if !violation.has_noisy_part() || !self.has_run(changes, fresh) {
             return violation.total;
         }
@@ -86,7 +86,7 @@ impl<'a> Trials<'a> {
     /// The seeds on which candidates like one that exceeds a limit in a batch are tried first. For a noisy
     /// limit, these are the fresh seeds, if they show the violation by themselves.
     pub(crate) fn seeds_of_hurdle(&self, changes: &Changes, batch: Batch<'_>) -> Vec<Seed> {
-        let fresh = self.confirmation(batch.0);
+        let fresh = self.confirmation(batch);
         let is_in_doubt = |batch| self.violation_of(changes, batch).is_in_doubt();
         let shows_again = is_in_doubt(batch) && self.has_run(changes, fresh) && is_in_doubt(fresh);
         if shows_again { fresh.1.to_vec() } else { self.seeds_beyond_limits(changes, batch) }
@@ -105,8 +105,8 @@ impl<'a> Trials<'a> {
         if still_shows { worst } else { seeds.to_vec() }
     }
 
-    fn confirmation(&self, condition: Condition) -> Batch<'a> {
-        (condition, self.plan.seeds.of_confirmation(condition))
+    fn confirmation(&self, (condition, seeds): Batch<'_>) -> Batch<'a> {
+        (condition, self.plan.seeds.of_confirmation(seeds.len()))
     }
 
     /// The violation on seeds that a candidate has run; infinite if one of its trials has failed. A
