@@ -288,7 +288,8 @@ fn name_of_copy(
         name = format!("{}-{name}", if is_scenario { "scenario" } else { "stack" });
     }
     let place = file.with_file_name(&name);
-    if is_scenario {
+    let has_script = built_in::references(original.text).any(|name| name.ends_with(".rhai"));
+    if is_scenario || has_script {
         add_copies(original, &place, written);
     } else {
         written.push((original.path, NewFile { place, text: original.text.to_owned() }));
