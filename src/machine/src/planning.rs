@@ -1,6 +1,8 @@
 //! What passes between a leader and its planner, beside the [request](crate::change::PlanRequest):
 //! what the nodes have seen, and what the planner has made of it.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::{Deserialize, Serialize};
 
 use crate::change::{Losses, Proposal};
@@ -70,6 +72,24 @@ impl Evidence {
     }
 }
 
+/// The changes of a candidate, as positions in the planner's list of genes and in each gene's values.
+/// They keep their meaning for as long as the configuration stays the same.
+pub type Candidate = BTreeMap<usize, usize>;
+
+/// The work of a plan that has run out of CPU time, from which the next one goes on. It saves that
+/// plan a search, but none of the checks of a winner.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Handover {
+    /// What the twin has lost with the present configuration.
+    pub baseline: Losses,
+    /// The loss of each candidate that was tried, as a share of the baseline's; `None` if it is unsafe.
+    pub tried: BTreeMap<Candidate, Option<f64>>,
+    /// The genes and values that a counter-case has rejected.
+    pub harmful: BTreeSet<(usize, usize)>,
+    /// The winner of the search, if only its checks are left.
+    pub winner: Option<Candidate>,
+}
+
 /// What a planner gets with a request.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Briefing {
@@ -77,6 +97,8 @@ pub struct Briefing {
     pub evidence: Evidence,
     /// The CPU time that the plan may take.
     pub budget: Duration,
+    /// The work that the last plan has left, if the configuration is still the same.
+    pub handover: Handover,
 }
 
 /// How far a planner got.
@@ -84,7 +106,7 @@ pub struct Briefing {
 pub enum Progress {
     /// It had too little to go by.
     LacksEvidence,
-    /// It needs a budget of this much CPU time.
+    /// It has run out of CPU time, and the next plan needs this much to go on.
     LacksTime(Duration),
     /// Its twin does not reproduce what clients have lost.
     Unexplained,
@@ -105,6 +127,8 @@ pub struct Plan {
     pub reason: String,
     /// The CPU time that it took.
     pub cpu: Duration,
+    /// Its work so far; empty unless it [lacks time](Progress::LacksTime).
+    pub handover: Handover,
 }
 
 impl From<Proposal> for Plan {
@@ -116,6 +140,7 @@ impl From<Proposal> for Plan {
             progress: Progress::Searched,
             reason: "requests fail".to_owned(),
             cpu: Duration::ZERO,
+            handover: Handover::default(),
         }
     }
 }

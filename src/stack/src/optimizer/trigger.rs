@@ -2,7 +2,8 @@
 //!
 //! Errors while every service has a ready replica are an anomaly, and start a plan at once. Other
 //! incidents are left to the supervisor, until they recur. After a plan that changes nothing the
-//! leader rests, twice as long each time, unless the conditions change.
+//! leader rests, twice as long each time, unless the conditions change. A plan that has run out of CPU
+//! time is continued as soon as there is enough.
 
 use std::collections::VecDeque;
 
@@ -124,7 +125,7 @@ pub(crate) struct Trigger {
     /// The same after a rollout has stopped a step. New conditions do not end this one.
     setback: Duration,
     setback_until: Instant,
-    /// The CPU time without which the planner cannot search.
+    /// The CPU time with which the last plan can be continued; zero if it has come to its end.
     cpu_needed: Duration,
 }
 
@@ -162,12 +163,15 @@ impl Trigger {
         let is_anomaly = window.losses.lost > BY_CHANCE && !window.had_outage;
         let follows_up = self.has_stepped && self.was_anomaly;
         let do_incidents_recur = window.losses.lost > 0 && self.incidents >= INCIDENTS_MIN;
-        if !(is_anomaly || follows_up || do_incidents_recur) {
+
+        // An unfinished plan has its evidence already, and waits for no further incident.
+        let lately: Losses = self.latest.iter().copied().sum();
+        let continues = self.cpu_needed > Duration::ZERO && lately.lost > 0;
+        if !(is_anomaly || follows_up || do_incidents_recur || continues) {
             return None;
         }
 
         let conditions = window.conditions(measure()?)?;
-        let lately = self.latest.iter().copied().sum();
         let are_new = self.planned.as_ref().is_none_or(|(planned, losses)| {
             configuration.conditions_differ(planned, &conditions)
                 || configuration.errors_differ(*losses, lately)
@@ -330,5 +334,13 @@ mod tests {
     fn a_plan_that_needs_more_cpu_time_waits_until_its_share_has_added_up() {
         let progress = Progress::LacksTime(Duration::from_millis(28_900));
         assert_eq!(plans(|_| true, false, progress), [20, 580, 590]);
+    }
+
+    #[test]
+    fn an_unfinished_plan_goes_on_without_a_further_incident_unless_the_errors_are_long_past() {
+        let thrice = |second: u64| [25, 65, 105].contains(&second);
+        let needing = |seconds| plans(thrice, true, Progress::LacksTime(secs(seconds)));
+        assert_eq!(needing(9), [110, 180, 190]);
+        assert_eq!(needing(20), [110]);
     }
 }

@@ -29,16 +29,18 @@ impl Gate {
         Gate { calm, grid, twins: BTreeMap::new(), known: BTreeMap::new(), remark: String::new() }
     }
 
-    /// The winner with milder changes in place of those that do harm; `None` if the budget runs out.
+    /// Gives a winner milder changes in place of those that do harm; `None` if the budget runs out
+    /// before it is `safe`.
     pub(super) fn soften(
         &mut self,
         planner: &mut Planner<'_>,
-        winner: &ChangeList,
-    ) -> Option<ChangeList> {
-        let mut safe = winner.clone();
+        safe: &mut ChangeList,
+    ) -> Option<()> {
+        let winner = &safe.clone();
         let (mut suspects, mut turned) = (BTreeSet::new(), BTreeSet::new());
-        while let Some((position, fault)) = self.first_harm(planner, &safe, &suspects)? {
+        while let Some((position, fault)) = self.first_harm(planner, safe, &suspects)? {
             suspects.insert(fault);
+            planner.handover.harmful.insert((position, safe[&position]));
             let space = &planner.genes.space;
             let (gene, value) = (&space.genes[position], safe[&position]);
             if self.remark.is_empty() {
@@ -60,14 +62,14 @@ impl Gate {
             let may_turn =
                 milder.is_none() && turned.insert(position) && planner.can_afford_turn(winner);
             let opposite = opposite(gene, value).filter(|_| may_turn).map(with);
-            let without = space.valid_part(&without);
-            safe = match (milder, opposite) {
-                (Some(milder), _) => milder,
-                (None, Some(opposite)) if planner.saves(&opposite, &without)? => opposite,
-                (None, _) => without,
-            };
+            *safe = milder.unwrap_or_else(|| space.valid_part(&without));
+            if let Some(opposite) = opposite
+                && planner.saves(&opposite, safe)?
+            {
+                *safe = opposite;
+            }
         }
-        Some(safe)
+        Some(())
     }
 
     /// A counter-case that rejects a candidate, with the gene that is to blame. The `suspects` are

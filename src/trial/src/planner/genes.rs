@@ -1,5 +1,6 @@
 //! The genes of a plan: those of `hms evolve`, as far as one push can change them.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hms_evolve::algorithms::mixing::Remedies;
@@ -85,6 +86,15 @@ impl<'a> Genes<'a> {
         Genes { space, present, hints, remedies: remedies.len() }
     }
 
+    /// The same genes, whose mutants have none of these `harmful` values.
+    pub(super) fn without(&self, harmful: &BTreeSet<(usize, usize)>) -> Self {
+        let mut genes = self.clone();
+        for (position, hints) in genes.hints.iter_mut().enumerate() {
+            hints.order.retain(|value| !harmful.contains(&(position, *value)));
+        }
+        genes
+    }
+
     /// The candidate that undoes all earlier steps, as far as one step can.
     pub(super) fn as_installed(&self) -> ChangeList {
         let hints = self.hints.iter().enumerate();
@@ -144,7 +154,7 @@ impl Remedies for Genes<'_> {
                 mutant.insert(position, *value);
                 ranked.push((rank, mutant));
             }
-            joint.insert(position, hints.order[0]);
+            joint.extend(hints.order.first().map(|value| (position, *value)));
         }
 
         // The settings of a remedy act together, so they first move together.

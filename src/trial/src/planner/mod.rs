@@ -2,27 +2,28 @@
 //!
 //! 1. `history` chooses what to replay of all that the nodes have seen.
 //! 2. The `twin` has to reproduce what clients lost in that time, or nothing is proposed.
-//! 3. The genetic algorithm of `hms evolve` searches the `genes` on one seed of the twin.
+//! 3. The `search`, the genetic algorithm of `hms evolve`, varies the `genes` on one seed of the twin.
 //! 4. The winner is proposed if it also wins on seeds that the search has not seen, and passes the `gate`.
+//!
+//! A plan begins with whatever CPU time it has. If that runs out, it leaves a [`Handover`], and the
+//! next plan goes on from there with a twin of its own. One plan makes all of step 4.
 //!
 //! The twin has only open loads, and only the error rate is optimized.
 
 mod gate;
 mod genes;
 mod history;
+mod search;
 mod twin;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use hms_evolve::Rng;
-use hms_evolve::algorithms::Algorithm;
-use hms_evolve::algorithms::mixing::{OptimalMixing, Remedies};
+use hms_evolve::algorithms::mixing::Remedies;
 use hms_evolve::genome::ChangeList;
-use hms_evolve::scores::Measured;
 use hms_machine::change::{Document, Losses, PlanRequest, Proposal};
 use hms_machine::format::percent;
-use hms_machine::planning::{Briefing, Plan, Progress, Sighting, Trouble};
+use hms_machine::planning::{Briefing, Handover, Plan, Progress, Sighting, Trouble};
 use hms_machine::statistics::mean_and_variance;
 use hms_machine::{Duration, Seed};
 use hms_scenario::model::Scenario;
@@ -37,8 +38,6 @@ use twin::{Replay, Twin};
 const NANOS_PER_EVENT: u64 = 1_000;
 /// The twin reproduces the errors if it is within this factor of them, beyond chance.
 const FIDELITY: f64 = 2.0;
-/// The most children of the crossovers of a generation.
-const CROSSOVERS: usize = 4;
 /// What each remedy of a candidate has to save, as a share of the present losses.
 const PRICE: f64 = 0.03;
 /// The fewest and the most held-out seeds that confirm a winner.
@@ -50,7 +49,7 @@ const RUNS_TO_CONFIRM: u64 = 2 * (HELD_OUT[0] + 1);
 /// The same for pruning the winner.
 const RUNS_TO_PRUNE: u64 = 5;
 /// What it costs to try a harmful change the other way round: two runs, and its counter-cases. With
-/// none kept back, plans in `testbeds/learning/reboots-then-loss.toml` run out of time, and are lost.
+/// none kept back, plans in `testbeds/learning/reboots-then-loss.toml` run out of time.
 const RUNS_TO_TURN: u64 = 5;
 /// The simulated time that is kept back for the gate: that of about twenty counter-cases.
 const TIME_FOR_GATE: Duration = Duration::from_secs(500);
@@ -106,6 +105,7 @@ pub fn plan(
         seen: Losses::default(),
         reason: String::new(),
         cpu: Duration::ZERO,
+        handover: Handover::default(),
     };
     let history = match History::choose(&briefing.evidence, present.optimizer.window) {
         Ok(history) => history,
@@ -128,10 +128,15 @@ pub fn plan(
         has_run_out: false,
         configurations: BTreeMap::new(),
         known: BTreeMap::new(),
+        handover: briefing.handover.clone(),
     };
     let (progress, finding) = planner.work(&history, &mut plan.proposal);
     let reason = history.describe(scenario) + &finding;
-    Plan { progress, seen: history.seen, reason, cpu: planner.cpu(), ..plan }
+    let cpu = planner.cpu();
+    if let Progress::LacksTime(_) = progress {
+        plan.handover = planner.handover;
+    }
+    Plan { progress, seen: history.seen, reason, cpu, ..plan }
 }
 
 /// A plan that is being made.
@@ -150,29 +155,25 @@ struct Planner<'a> {
     configurations: BTreeMap<ChangeList, Arc<Configuration>>,
     /// The runs of candidates, by seed.
     known: BTreeMap<(ChangeList, u64), Replay>,
+    /// The work of this plan, and of those that it continues.
+    handover: Handover,
 }
 
 impl Planner<'_> {
     /// Fills in the proposal. Returns how far it got, and what to say after the faults.
     fn work(&mut self, history: &History, proposal: &mut Proposal) -> (Progress, String) {
         let seen = history.seen;
-        let lacks_time = |needed: Duration| {
-            let seconds = needed.as_secs_f64();
-            (
-                Progress::LacksTime(needed),
-                format!("; a plan has to wait for {seconds:.1} s of CPU time"),
-            )
+        let baseline = self.calibrate(seen);
+        let is_explained = baseline.as_ref().is_some_and(|baseline| {
+            misfit(baseline.until_now, seen) <= FIDELITY || self.do_longer_waits_explain(history)
+        });
+        if self.has_run_out {
+            return self.hand_over(self.briefing.budget.saturating_mul(self.runs_after_search()));
+        }
+        let Some(baseline) = baseline else {
+            return (Progress::Unexplained, "; the twin exceeds the limits of a run".to_owned());
         };
-        let Some(baseline) = self.calibrate(seen) else {
-            if self.cpu() < self.briefing.budget {
-                return (
-                    Progress::Unexplained,
-                    "; the twin exceeds the limits of a run".to_owned(),
-                );
-            }
-            return lacks_time(self.briefing.budget.saturating_mul(self.runs_after_search()));
-        };
-        if misfit(baseline.until_now, seen) > FIDELITY && !self.do_longer_waits_explain(history) {
+        if !is_explained {
             proposal.before = baseline.until_now;
             let [twin, clients] =
                 [baseline.until_now, seen].map(|losses| percent(losses.share(), 1));
@@ -182,27 +183,76 @@ impl Planner<'_> {
             );
         }
 
-        // Two generations let the best mutants meet, and be improved.
-        let optimizer = self.present.optimizer;
-        let mutants = u64::from(optimizer.mutants() * optimizer.generations.min(2));
-        let runs = mutants + CROSSOVERS as u64 + self.runs_after_search();
-        if !self.can_afford(runs, &baseline) {
-            return lacks_time(self.cost(runs + runs / 4, &baseline));
+        (proposal.before, proposal.after) = (baseline.losses, baseline.losses);
+        self.improve(&baseline, proposal)
+    }
+
+    /// Searches, and checks the winner, as far as the budget allows.
+    fn improve(&mut self, baseline: &Replay, proposal: &mut Proposal) -> (Progress, String) {
+        // The next plan has to calibrate its own twin.
+        let calibration = self.cpu();
+        let search = self.search(baseline);
+        let needed = |planner: &Self, runs_to_search: u64| {
+            calibration + planner.cost(runs_to_search + planner.runs_after_search(), &search.like)
+        };
+        let Some(mut winner) = search.winner.clone() else {
+            return self.hand_over(needed(self, self.rest_of_generation()));
+        };
+
+        // Checks that are broken off count for nothing, so they begin only if they are likely to end.
+        let runs_to_check = self.runs_after_search() - RUNS_TO_PRUNE;
+        if !winner.is_empty() && !self.can_afford(runs_to_check, &search.like) {
+            self.handover.winner = Some(winner);
+            return self.hand_over(needed(self, 0));
         }
 
-        (proposal.before, proposal.after) = (baseline.losses, baseline.losses);
-        let winner = self.search(&baseline);
+        let checks_began = self.cpu();
         let mut gate = Gate::new(&self.twin);
-        let confirmed = (self.prune(winner))
-            .filter(|lean| self.is_promising(lean))
-            .and_then(|lean| gate.soften(self, &lean))
-            .and_then(|safe| self.confirm(&safe, proposal));
-        match confirmed {
-            Some(confirmed) => *proposal = confirmed,
-            None if self.has_run_out => return lacks_time(self.briefing.budget.mul_f64(1.25)),
-            None => {}
+        if let Some(confirmed) = self.check(&mut winner, &mut gate, proposal) {
+            *proposal = confirmed;
+            return (Progress::Searched, gate.remark);
         }
-        (Progress::Searched, gate.remark)
+
+        let (progress, finding) = if self.has_run_out {
+            self.handover.winner = Some(winner);
+            let checks = self.cpu() - checks_began + self.cost(RUNS_TO_CONFIRM, &search.like);
+            self.hand_over(calibration + checks)
+        } else if search.is_complete {
+            (Progress::Searched, String::new())
+        } else {
+            // What the gate has left of the winner may be enough beside a further remedy.
+            self.evaluate(&winner, baseline);
+            self.hand_over(needed(self, self.rest_of_generation()))
+        };
+        (progress, gate.remark + &finding)
+    }
+
+    /// The proposal of a winner that passes all checks. They leave of the `winner` what has passed so far.
+    fn check(
+        &mut self,
+        winner: &mut ChangeList,
+        gate: &mut Gate,
+        blank: &Proposal,
+    ) -> Option<Proposal> {
+        *winner = self.prune(winner.clone())?;
+        if !self.is_promising(winner) {
+            return None;
+        }
+        gate.soften(self, winner)?;
+        self.confirm(winner, blank)
+    }
+
+    /// Ends a plan that the next one is to continue, once that has the `needed` CPU time.
+    fn hand_over(&self, needed: Duration) -> (Progress, String) {
+        let best = self.genes.document(&self.best_so_far());
+        let values: Vec<_> = best.iter().map(|(name, value)| format!("{name} = {value}")).collect();
+        let start =
+            if values.is_empty() { String::new() } else { format!(" from {}", values.join(", ")) };
+        let seconds = needed.as_secs_f64();
+        (
+            Progress::LacksTime(needed),
+            format!("; the next plan goes on{start} when it has {seconds:.1} s of CPU time"),
+        )
     }
 
     /// The runs that the search leaves to the later steps.
@@ -288,40 +338,6 @@ impl Planner<'_> {
         patient.supervisor.start_patience = 1.0;
         let replay = self.run_on(None, &patient, 0);
         replay.is_some_and(|replay| misfit(replay.until_now, history.seen) <= FIDELITY)
-    }
-
-    /// The best candidate on the first seed.
-    fn search(&mut self, baseline: &Replay) -> ChangeList {
-        let optimizer = self.present.optimizer;
-        let rng = Rng::new(self.seed.derive("variation", 0), 0);
-        let mut algorithm =
-            OptimalMixing::new(self.genes.clone(), optimizer.mutants() as usize, CROSSOVERS, rng);
-        let installed = self.genes.as_installed();
-        if !installed.is_empty() && self.genes.space.is_valid(&installed) {
-            algorithm.queue(installed);
-        }
-
-        // Quicker heartbeats, for example, make each run of the winner cost several times as much.
-        let (mut leader, mut least) = (baseline.clone(), f64::INFINITY);
-        while algorithm.generation() < u64::from(optimizer.generations)
-            && self.can_afford(self.runs_after_search() + 1, &leader)
-        {
-            let Some(asked) = algorithm.ask() else { continue };
-            let (id, changes) = (asked.id, asked.genome.clone());
-            let replay =
-                if changes.is_empty() { Some(baseline.clone()) } else { self.run(&changes, 0) };
-
-            // No saving is worth writes that are executed twice.
-            let safe = replay.filter(|replay| replay.duplicate_writes <= baseline.duplicate_writes);
-            let price = PRICE * self.genes.differing(&changes, &ChangeList::new()).len() as f64;
-            let loss = |replay: &Replay| replay.losses.share() + price * baseline.losses.share();
-            let loss = safe.as_ref().map_or(f64::NAN, loss);
-            algorithm.tell(id, Measured::feasible(&[loss]));
-            if let Some(replay) = safe.filter(|_| loss < least) {
-                (leader, least) = (replay, loss);
-            }
-        }
-        algorithm.population().genomes.first().cloned().unwrap_or_default()
     }
 
     /// The winner without the remedies that save nothing on a second seed; `None` if it is empty.

@@ -4,10 +4,10 @@ use std::assert_matches;
 use std::sync::Arc;
 
 use hms_machine::change::{ChangeStep, Document, Losses, Notice, PlanRequest, Proposal, Setting};
-use hms_machine::planning::{Briefing, Plan, Progress, Trouble};
+use hms_machine::planning::{Briefing, Handover, Plan, Progress, Trouble};
 use hms_machine::sorted::SortedMap;
 use hms_machine::{Duration, Instant, Machine, NodeId, Record, Seed};
-use hms_scenario::model::Scenario;
+use hms_scenario::model::{Arrivals, RateStep, Scenario};
 use hms_sim::kernel::Limits;
 use hms_stack::Configuration;
 use hms_trial::checkers::changes::Change;
@@ -134,6 +134,81 @@ fn a_plan_follows_from_the_briefing_alone_and_keeps_its_budget() {
     let hurried = plan_of(&trial.scenario, searched.cpu / 10);
     assert_matches!(hurried.progress, Progress::LacksTime(_), "{hurried:#?}");
     assert!(hurried.proposal.set.is_empty() && hurried.cpu <= searched.cpu / 10);
+}
+
+/// Plans against the hangs, each with the handover of the last, up to one that does not lack time. The
+/// `first` has this much, and each further one what it was asked to have. Returns them with their budgets.
+fn chain_of_plans(first: Duration) -> Vec<(Duration, Plan)> {
+    let trial = trial(HANGS, committed("full"));
+    let (request, briefing) = first_request(&trial, second(60));
+    let mut briefing = Briefing { budget: first, ..briefing };
+    let mut plans = Vec::new();
+    for seed in 7..15 {
+        let next =
+            plan(&trial.scenario, &trial.stack, &request, &briefing, Seed(seed), &mut ByEvents);
+        plans.push((briefing.budget, next.clone()));
+        let Progress::LacksTime(needed) = next.progress else { return plans };
+        (briefing.budget, briefing.handover) = (needed, next.handover);
+    }
+    panic!("the plans do not end: {plans:#?}");
+}
+
+#[test]
+fn a_plan_that_runs_out_of_time_hands_its_best_candidate_to_the_next() {
+    let [(_, whole)] = &chain_of_plans(Duration::from_secs(60))[..] else {
+        panic!("it lacks time")
+    };
+    for share in [10, 5, 3] {
+        let plans = chain_of_plans(whole.cpu / share);
+        let ((_, first), (_, last)) = (&plans[0], plans.last().unwrap());
+        assert!(first.reason.contains("the next plan goes on from "), "{first:#?}");
+        assert!(first.proposal.set.is_empty() && !last.proposal.set.is_empty(), "{plans:#?}");
+        assert!(plans.iter().all(|(budget, plan)| plan.cpu <= *budget), "{plans:#?}");
+
+        // No work is lost, so all of them together take less than one plan that has time to spare.
+        let cpu: f64 = plans.iter().map(|(_, plan)| plan.cpu.as_secs_f64()).sum();
+        assert!(cpu < whole.cpu.as_secs_f64(), "{cpu} and {:?}", whole.cpu);
+    }
+}
+
+#[test]
+fn a_winner_that_is_handed_over_still_has_to_pass_every_check() {
+    let trial = trial(HANGS, committed("full"));
+    let (request, briefing) = first_request(&trial, second(60));
+    let plan_with = |budget, handover| {
+        let briefing = Briefing { budget, handover, ..briefing.clone() };
+        plan(&trial.scenario, &trial.stack, &request, &briefing, Seed(7), &mut ByEvents)
+    };
+    let earlier = plan_with(Duration::from_millis(700), Handover::default()).handover;
+    let continued = |winner| {
+        plan_with(Duration::from_secs(60), Handover { winner: Some(winner), ..earlier.clone() })
+    };
+    let mut ranked: Vec<_> = earlier.tried.iter().filter(|(_, loss)| loss.is_some()).collect();
+    ranked.sort_by(|(_, first), (_, second)| first.partial_cmp(second).unwrap());
+
+    // The best has a change that a counter-case rejects, and the worst saves nothing.
+    let hasty = "supervisor.start_patience = 0.1";
+    let best = continued(ranked[0].0.clone());
+    assert!(best.reason.contains(hasty) && best.reason.contains("would do harm"), "{best:#?}");
+    assert_ne!(best.proposal.set.get("supervisor.start_patience"), Some(&Setting::Real(0.1)));
+    let worst = continued(ranked.last().unwrap().0.clone());
+    assert!(worst.proposal.set.is_empty(), "{worst:#?}");
+}
+
+#[test]
+fn a_cluster_whose_plans_cost_more_than_its_allowance_holds_still_learns_from_its_first_hangs() {
+    let mut trial = trial_of_length("180s", HANGS, committed("full"));
+    let scenario = Arc::make_mut(&mut trial.scenario);
+    scenario.services[0].workers = 64;
+    scenario.loads[0].arrivals =
+        Arrivals::Steps { steps: vec![RateStep { at: Instant::ZERO, rate: 300.0 }] };
+    let outcome = trial.run().unwrap();
+
+    let plans = history(&outcome);
+    let first = plans.iter().position(|plan| plan.applied().is_some());
+    let first = first.unwrap_or_else(|| panic!("{plans:#?}"));
+    assert!(plans[first - 1].reason().contains("the next plan goes on from "), "{plans:#?}");
+    assert!(outcome.recorder.planning_cpu <= Duration::from_secs(180) / 20);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use hms_machine::change::{
     Proposal, Push,
 };
 use hms_machine::format::percent;
-use hms_machine::planning::{Briefing, Evidence, Plan, Progress};
+use hms_machine::planning::{Briefing, Evidence, Handover, Plan, Progress};
 use hms_machine::{Context, Duration, Instant, NodeId};
 
 use super::{Leader, tell};
@@ -34,6 +34,8 @@ pub(super) struct Plans {
     pub(super) trigger: Trigger,
     inquiry: Option<Inquiry>,
     asked: Option<Asked>,
+    /// The work that the last plan has left, and the version that it is based on.
+    handover: Option<(u64, Handover)>,
 }
 
 impl Plans {
@@ -112,7 +114,9 @@ impl Leader {
         let version = self.committed.stable.0;
         let budget = cpu.reserve(change, cx.now);
         let overdue_at = cx.now.saturating_add(budget.saturating_mul(OVERDUE.0) + OVERDUE.1);
-        let briefing = Briefing { evidence, budget };
+        let handover = self.plans.handover.take().filter(|(based_on, _)| *based_on == version);
+        let handover = handover.map(|(_, handover)| handover).unwrap_or_default();
+        let briefing = Briefing { evidence, budget, handover };
         self.plans.asked = Some(Asked { change, version, briefing, overdue_at });
 
         tell(Notice::Step(record(change, version, ChangeStep::Planning), occasion.describe()), cx);
@@ -139,6 +143,8 @@ impl Leader {
     ) {
         let asked = self.plans.asked.take_if(|asked| asked.change == plan.proposal.change);
         let Some(Asked { change, version, briefing, .. }) = asked else { return };
+        self.plans.handover = Some((version, plan.handover.clone()));
+
         let is_current = self.controller.is_idle()
             && self.trials.are_idle()
             && self.committed.stable.0 == version;
