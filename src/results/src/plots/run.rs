@@ -38,6 +38,8 @@ pub struct Run {
 pub struct Change {
     /// When it was pushed or planned.
     pub at: f64,
+    /// Whether the optimizer made it, and no operator.
+    pub is_learned: bool,
     /// The name of its last step.
     pub state: String,
     /// What it changes, and why.
@@ -253,9 +255,11 @@ fn faults(incidents: &DataFrame) -> Vec<Fault> {
 
 fn changes(table: &DataFrame) -> Vec<Change> {
     let (times, applied) = (seconds(table, "time_ns"), floats(table, "applied_s"));
+    let names = texts(table, "name");
     let rows = texts(table, "state").into_iter().zip(texts(table, "reason")).enumerate();
     let change = |(row, (state, reason)): (usize, (String, String))| Change {
         at: times[row].unwrap_or_default(),
+        is_learned: names[row] == "optimizer",
         state,
         reason,
         applied: applied[row],

@@ -147,7 +147,7 @@ fn a_learning_curve_has_its_control_and_is_not_smoothed_across_a_change() {
     };
     assert!(!is_sharp(&run));
     let (state, reason) = ("finished".to_owned(), String::new());
-    run.changes.push(Change { at: middle, state, reason, applied: Some(middle) });
+    run.changes.push(Change { at: middle, is_learned: true, state, reason, applied: Some(middle) });
     assert!(is_sharp(&run));
 
     let mut trial = inputs.trial();
