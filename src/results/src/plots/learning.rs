@@ -179,8 +179,8 @@ impl Run {
         if let Some((with, without)) = compared(false).filter(|(with, without)| with != without) {
             let period = if learned_at.is_some() { "Until then" } else { "In this run" };
             lines.push(format!(
-                "{period} {with} failed, against {without}. That is not learning: the optimizer's \
-                 measurements and tries also change a run."
+                "{period} {with} failed, against {without}. That is not learning: the optimizer \
+                 also waits out some hangs, and tries changes."
             ));
         }
         lines
