@@ -45,7 +45,7 @@ fn a_run_keeps_the_actions_the_periods_and_the_figures_of_its_controller() {
     let report = line(&bench, &format!("run brownout {SHORT} --out run --json")).json();
     assert!(line(&bench, "replay run").ok().contains("the same"));
 
-    let table = |name: &str| line(&bench, &format!("export run --table {name}")).ok();
+    let table = |name: &str| line(&bench, &format!("export run --table {name}")).ok().to_owned();
     assert!(table("changes").contains("controller,set,server: replicas 3 → 2"));
     assert_eq!(table("control").lines().count(), 1 + 10 * 2);
     let figures = Columns::read(&bench.path("run/figures.parquet")).unwrap();
