@@ -71,9 +71,8 @@ pub(crate) fn register(engine: &mut Engine) {
         });
     }
 
-    let of_services: [(_, fn(String, f64) -> Action); 2] =
-        [("set_replicas", Action::Replicas), ("set_dimmer", Action::Dimmer)];
-    for (name, action) in of_services {
+    let set_replicas: fn(String, f64) -> Action = Action::Replicas;
+    for (name, action) in [("set_replicas", set_replicas), ("set_dimmer", Action::Dimmer)] {
         engine.register_fn(name, move |call: NativeCallContext<'_>, of: Service, to: Dynamic| {
             ask(&call, action(of.name.into(), number(&to)?))
         });

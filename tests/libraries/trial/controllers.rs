@@ -85,12 +85,12 @@ fn the_example_sets_the_replicas_of_the_built_in_autoscaler() {
     let model = |scaling: &str| {
         format!(
             "version = 1
-            run = {{ duration = '725s', running = true }}
+            run = {{ duration = '1205s', running = true }}
             cluster = {{ nodes = 4 }}
             service = [{{ name = 'api', replicas = 2, workers = 8, startup = '20s', {scaling}, \
                 work = {{ kind = 'exponential', mean = '150ms' }} }}]
             load = [{{ service = 'api', timeout = '5s', \
-                arrivals = {{ kind = 'diurnal', mean = '12/s', amplitude = 0.95, period = '11min' }} }}]
+                arrivals = {{ kind = 'diurnal', mean = '12/s', amplitude = 0.95, period = '20min', shift = 0.1 }} }}]
             fault = [{{ kind = 'agent_crash', every = {{ kind = 'exponential', mean = '2min' }}, \
                 target = {{ service = 'api', replica = 0 }} }},
                 {{ kind = 'crash', at = '100s', for = '40s', target = {{ node = 1 }} }}]"

@@ -85,6 +85,7 @@ impl ScenarioSource {
     /// As [`StackSource::named_in`].
     pub fn stack(&self, text: &str, name: &str) -> Result<StackSource, InputError> {
         let neighbour = name.strip_circumfix("../stacks/", ".toml");
+        let neighbour = neighbour.and_then(|path| path.rsplit('/').next());
         let name = neighbour.filter(|_| self.built_in.is_some()).unwrap_or(name);
         StackSource::named_in(&self.argument, text, name)
     }

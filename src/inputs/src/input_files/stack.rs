@@ -197,7 +197,11 @@ pub(super) fn is_path(name: &str) -> bool {
 
 fn find_parent(child: &StackText, name: &str) -> Result<StackText, Box<Problem>> {
     let source = if child.identity.starts_with(BUILT_IN) {
-        // The neighbours of a built-in stack are built in, too.
+        // The script and the neighbours of a built-in stack are built in, too.
+        let script = format!("experiments/{}", name.trim_start_matches("../"));
+        if let Some((path, text)) = FILES.iter().find(|(path, _)| *path == script) {
+            return Ok(stack_text_at(Path::new(path), (*text).to_owned()));
+        }
         StackSource::named(Path::new(BUILT_IN_FOLDER), name.trim_suffix(".toml"))?
     } else {
         StackSource::named(Path::new(&child.identity).parent().unwrap_or(Path::new("")), name)?

@@ -312,7 +312,7 @@ mod tests {
 
         let again = Fork { scenario: None, stack: Some(stack) };
         let forked = finished(session.fork(&chronicle, AT, &again).unwrap());
-        assert_eq!((forked.hash, &forked.picture), (chronicle.hash, &chronicle.picture));
+        assert_eq!((&forked.hash, &forked.picture), (&chronicle.hash, &chronicle.picture));
 
         // A fork can take the controller away, and bring one.
         let without = Fork { scenario: None, stack: Some(fixture::inputs(1).stack().clone()) };

@@ -96,7 +96,9 @@ fn a_run_without_faults_and_requests_has_pictures_that_say_so() {
     };
     for kind in Kind::ALL {
         let svg = String::from_utf8(draw(kind, Format::Svg, Tone::Dark, &empty)).unwrap();
-        assert!(svg.contains("no requests completed in this run"), "{kind:?}");
+        let absent =
+            if kind == Kind::Control { "controller was called" } else { "requests completed" };
+        assert!(svg.contains(&format!("no {absent} in this run")), "{kind:?}");
     }
 }
 

@@ -7,14 +7,13 @@ use hms_machine::{
     Record, ServiceId, StateSource, Whole,
 };
 use hms_scenario::model::{Run, Slo};
-use hms_trial::checkers::changes::{Change, Periods};
-use hms_trial::control::has_dimmer;
 use hms_trial::{
     AlertRow, CauseKind, DetectionKind, Incident, LoadRecord, Outage, OutageCause, Outcome,
     SeriesRow, TraceKind, TraceRow,
 };
 use polars::prelude::*;
 
+use super::changes::{changes, control};
 use super::reasons::NamedReason;
 use super::schema::{ColumnDefinition, ColumnKind, Table};
 
@@ -23,7 +22,7 @@ pub(crate) const TRACE_ROWS: usize = 1 << 17;
 
 /// Builds a frame column by column, in the order of the schema; a name or type that is not the
 /// schema's next one is a bug and panics.
-struct FrameBuilder {
+pub(super) struct FrameBuilder {
     table: Table,
     definitions: std::vec::IntoIter<ColumnDefinition>,
     columns: Vec<Column>,
@@ -31,7 +30,7 @@ struct FrameBuilder {
 }
 
 impl FrameBuilder {
-    fn new(table: Table, height: usize) -> Self {
+    pub(super) fn new(table: Table, height: usize) -> Self {
         let definitions = table.columns();
         FrameBuilder {
             table,
@@ -58,7 +57,7 @@ impl FrameBuilder {
     }
 
     /// One text in every row.
-    fn same_text(&mut self, name: &str, text: &str) {
+    pub(super) fn same_text(&mut self, name: &str, text: &str) {
         let name = self.next(name, ColumnKind::Text, false);
         self.columns.push(Column::new_scalar(
             name,
@@ -67,17 +66,21 @@ impl FrameBuilder {
         ));
     }
 
-    fn texts<'a>(&mut self, name: &str, values: impl Iterator<Item = &'a str>) {
+    pub(super) fn texts<'a>(&mut self, name: &str, values: impl Iterator<Item = &'a str>) {
         let name = self.next(name, ColumnKind::Text, false);
         self.push(StringChunked::from_iter_values(name, values));
     }
 
-    fn texts_maybe<'a>(&mut self, name: &str, values: impl Iterator<Item = Option<&'a str>>) {
+    pub(super) fn texts_maybe<'a>(
+        &mut self,
+        name: &str,
+        values: impl Iterator<Item = Option<&'a str>>,
+    ) {
         let name = self.next(name, ColumnKind::Text, true);
         self.push(StringChunked::from_iter_options(name, values));
     }
 
-    fn integers(&mut self, name: &str, values: impl Iterator<Item = u64>) {
+    pub(super) fn integers(&mut self, name: &str, values: impl Iterator<Item = u64>) {
         let name = self.next(name, ColumnKind::Integer, false);
         self.push(Int64Chunked::from_iter_values(name, values.map(signed)));
     }
@@ -92,7 +95,7 @@ impl FrameBuilder {
         self.push(UInt64Chunked::from_iter_values(name, values));
     }
 
-    fn ids(&mut self, name: &str, values: impl Iterator<Item = u32>) {
+    pub(super) fn ids(&mut self, name: &str, values: impl Iterator<Item = u32>) {
         let name = self.next(name, ColumnKind::Id, false);
         self.push(UInt32Chunked::from_iter_values(name, values));
     }
@@ -102,17 +105,17 @@ impl FrameBuilder {
         self.push(UInt32Chunked::from_iter_options(name, values));
     }
 
-    fn floats(&mut self, name: &str, values: impl Iterator<Item = f64>) {
+    pub(super) fn floats(&mut self, name: &str, values: impl Iterator<Item = f64>) {
         let name = self.next(name, ColumnKind::Float, false);
         self.push(Float64Chunked::from_iter_values(name, values));
     }
 
-    fn floats_maybe(&mut self, name: &str, values: impl Iterator<Item = Option<f64>>) {
+    pub(super) fn floats_maybe(&mut self, name: &str, values: impl Iterator<Item = Option<f64>>) {
         let name = self.next(name, ColumnKind::Float, true);
         self.push(Float64Chunked::from_iter_options(name, values));
     }
 
-    fn flags(&mut self, name: &str, values: impl Iterator<Item = bool>) {
+    pub(super) fn flags(&mut self, name: &str, values: impl Iterator<Item = bool>) {
         let name = self.next(name, ColumnKind::Flag, false);
         self.push(BooleanChunked::from_iter_options(name, values.map(Some)));
     }
@@ -122,7 +125,7 @@ impl FrameBuilder {
         self.push(BooleanChunked::from_iter_options(name, values));
     }
 
-    fn finish(mut self) -> DataFrame {
+    pub(super) fn finish(mut self) -> DataFrame {
         if let Some(missing) = self.definitions.next() {
             panic!("column {} of {} was not built", missing.name, self.table.name());
         }
@@ -413,89 +416,6 @@ fn alerts(run_id: &str, inputs: &Inputs, rows: &[AlertRow]) -> DataFrame {
     frame.ids_maybe("agent", places().map(|(_, agent, _)| agent));
     frame.ids_maybe("host", places().map(|(_, _, host)| host));
     frame.texts("cause", rows.iter().map(|row| row.alert.cause.name()));
-    frame.finish()
-}
-
-/// The name of a controller in the table of changes, and the state of its actions.
-const CONTROLLER: &str = "controller";
-pub(crate) const SET: &str = "set";
-
-/// A row of the table of changes.
-struct ChangeRow<'a> {
-    at: Instant,
-    id: u32,
-    name: &'a str,
-    state: Option<&'static str>,
-    reason: String,
-    applied: Option<Instant>,
-    error_rates: [Option<f64>; 2],
-}
-
-/// One row for each change of the configuration, and for each action of a controller. A change that
-/// stayed also has the error rates of the periods before and after it.
-fn changes(run_id: &str, inputs: &Inputs, outcome: &Outcome) -> DataFrame {
-    let history = outcome.findings.changes.as_ref().map_or(&[][..], |changes| &changes.history);
-    let periods = Periods::new(history, &outcome.recorder.series, inputs.scenario().run.warmup);
-    let pushed = history.iter().map(|change: &Change| ChangeRow {
-        at: change.at,
-        id: change.id.0,
-        name: &change.name,
-        state: change.steps.last().map(|(_, record, _)| record.step.name()),
-        reason: change.reason(),
-        applied: change.applied(),
-        error_rates: change.applied().map_or([None; 2], |at| periods.error_rates(at)),
-    });
-    let set = outcome.recorder.control.actions.iter().zip(0..).map(|(action, id)| ChangeRow {
-        at: action.at,
-        id,
-        name: CONTROLLER,
-        state: Some(SET),
-        reason: action.text.clone(),
-        applied: Some(action.at),
-        error_rates: [None; 2],
-    });
-    let mut rows = Vec::from_iter(pushed.chain(set));
-    rows.sort_by_key(|row| row.at);
-
-    let mut frame = FrameBuilder::new(Table::Changes, rows.len());
-    frame.same_text("run_id", run_id);
-    frame.integers("time_ns", rows.iter().map(|row| row.at.as_nanos()));
-    frame.floats("time_s", rows.iter().map(|row| row.at.as_secs_f64()));
-    frame.ids("change", rows.iter().map(|row| row.id));
-    frame.texts("name", rows.iter().map(|row| row.name));
-    frame.texts_maybe("state", rows.iter().map(|row| row.state));
-    frame.texts("reason", rows.iter().map(|row| row.reason.as_str()));
-    frame.floats_maybe("applied_s", rows.iter().map(|row| Some(row.applied?.as_secs_f64())));
-    frame.floats_maybe("error_rate_before", rows.iter().map(|row| row.error_rates[0]));
-    frame.floats_maybe("error_rate_after", rows.iter().map(|row| row.error_rates[1]));
-    frame.finish()
-}
-
-fn control(run_id: &str, inputs: &Inputs, outcome: &Outcome) -> DataFrame {
-    let (scenario, periods) = (inputs.scenario(), &outcome.recorder.control.periods);
-    let services = periods.first().map_or(0, |period| period.services.len());
-    let has_dimmer = |service| has_dimmer(scenario, hms_machine::ServiceId::from_index(service));
-    let have_dimmers = Vec::from_iter((0..services).map(has_dimmer));
-    let rows = || periods.iter().flat_map(|period| period.services.iter().enumerate());
-    let metrics = || rows().map(|(_, metrics)| metrics);
-    let times = || periods.iter().flat_map(|period| std::iter::repeat_n(period.at, services));
-
-    let mut frame = FrameBuilder::new(Table::Control, periods.len() * services);
-    frame.same_text("run_id", run_id);
-    frame.integers("time_ns", times().map(Instant::as_nanos));
-    frame.floats("time_s", times().map(Instant::as_secs_f64));
-    frame.texts("service", rows().map(|(index, _)| scenario.services[index].name.as_str()));
-    let is_entry = |index| scenario.loads.iter().any(|load| load.service.index() == index);
-    frame.flags("entry", rows().map(|(index, _)| is_entry(index)));
-    frame.floats("rate", metrics().map(|one| one.rate));
-    frame.floats("latency_s", metrics().map(|one| seconds(one.latency)));
-    frame.floats("latency_p99_s", metrics().map(|one| seconds(one.latency_p99)));
-    frame.floats("errors", metrics().map(|one| one.errors));
-    frame.floats("utilization", metrics().map(|one| one.utilization));
-    frame.integers("replicas", metrics().map(|one| one.replicas.into()));
-    frame.integers("ready", metrics().map(|one| one.ready.into()));
-    frame.integers("starting", metrics().map(|one| one.starting.into()));
-    frame.floats_maybe("dimmer", rows().map(|(at, one)| have_dimmers[at].then_some(one.dimmer)));
     frame.finish()
 }
 

@@ -18,6 +18,7 @@
 //! same, byte for byte, for the same inputs and version. Nothing is overwritten but older results.
 //! Columns are defined in one place ([`Table::columns`]).
 
+mod changes;
 mod columns;
 mod error;
 mod frames;
@@ -35,9 +36,9 @@ mod write;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use changes::SET;
 pub use columns::{Columns, Note};
 pub use error::ResultsError;
-pub(crate) use frames::SET;
 pub use frames::events as trace_frame;
 pub use frames::frame;
 pub use integrity::{check_table, digest as file_digest};

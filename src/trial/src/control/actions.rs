@@ -154,8 +154,10 @@ fn typed(name: &str, given: &Setting) -> Result<Setting, String> {
             ));
         }
         let known = settings::TUNABLES.iter().map(|known| known.name);
-        let help = Problem::new("", "").nearest(name, known).help;
-        let help = help.unwrap_or_else(|| "`hms schema stack --toml` lists all".to_owned());
+        let help = match Problem::new("", "").nearest(name, known).nearest {
+            Some(nearest) => format!("did you mean `{nearest}`?"),
+            None => "`hms schema stack --toml` lists all".to_owned(),
+        };
         return Err(format!("there is no setting `{name}`: {help}"));
     };
     if bare == name && document::parameter(&Configuration::default(), name).is_none() {

@@ -10,8 +10,8 @@ const BEYOND_TRACE: u32 = 1 << 31;
 
 /// A lane for each value that has changed. Its spans have the values as their names.
 pub(super) fn lanes(services: &[ControlledService], length: f64) -> impl Iterator<Item = Lane> {
-    let values: [(&str, fn(&Period) -> Option<f64>); 2] =
-        [("replicas", |period| Some(period.replicas)), ("dimmer", |period| period.dimmer)];
+    let replicas: fn(&Period) -> Option<f64> = |period| Some(period.replicas);
+    let values = [("replicas", replicas), ("dimmer", |period| period.dimmer)];
     services.iter().zip(0..).flat_map(move |(service, id)| {
         values.into_iter().filter_map(move |(what, value)| {
             let mut track = Track::default();
