@@ -5,6 +5,7 @@ mod bench;
 mod built_in;
 mod by_keyboard;
 mod charts;
+mod controller;
 mod dropped;
 mod editing;
 mod evolution;

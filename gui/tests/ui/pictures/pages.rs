@@ -144,6 +144,12 @@ fn pictures_of_the_faults_over_time_and_of_a_learning_curve() {
 
 #[test]
 #[ignore = "needs Mesa's Vulkan renderer"]
+fn picture_of_a_controller() {
+    compare_picture(&mut crate::ui::controller::brownout(), "controller");
+}
+
+#[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn picture_of_a_review() {
     let (_folder, mut bench) = review(
         &[("frontend", 2), ("checkout", 3), ("orders", 3)],

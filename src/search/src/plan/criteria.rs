@@ -325,7 +325,7 @@ impl Criteria {
         }
 
         // A campaign's constraints read the measurements. One that the user has written stays.
-        let excuse = |(old, new): (&Arc<[Option<f64>]>, &Arc<[Option<f64>]>)| {
+        let excuse = |old: &[Option<f64>], new: &[Option<f64>]| {
             let mut values = new.to_vec();
             for limit in NOISY_LIMITS.into_iter().filter(|limit| !self.trades(*limit)) {
                 let at = limit.objectives()[0].index();
@@ -340,7 +340,7 @@ impl Criteria {
             error_rate,
             async_error_rate,
             latency_p99,
-            measurements: pairs.map(excuse).collect(),
+            measurements: pairs.map(|(old, new)| excuse(old, new)).collect(),
             ..candidate.clone()
         };
         self.violation_in(condition, baseline, &excused)
