@@ -16,7 +16,9 @@ use crate::view::draft::DraftText;
 use crate::view::experiment::CampaignFiles;
 use crate::view::page::Page;
 use crate::view::run::RunView;
-use crate::worker::{Report, keep, look_near, open, save_as, write_file, write_sheet, write_table};
+use crate::worker::{
+    Report, can_keep_fork, keep, look_near, open, save_as, write_file, write_sheet, write_table,
+};
 
 /// Data that will be written once a place has been chosen.
 pub(super) enum Writing {
@@ -89,10 +91,10 @@ impl App {
         }
         let known = self.view.drafts.text(draft);
         if known.is_edited() {
-            let name = known.name();
+            let name = if draft == Draft::Scenario { "scenario" } else { "settings" };
             self.view.show_error(format!(
-                "The edits of {name} are not in any file: save or discard them before {} \
-                    is opened.",
+                "Your edits of the {name} are not in any file. Save or discard them under File, \
+                 and then open {} again.",
                 path.display()
             ));
             return;
@@ -267,28 +269,21 @@ impl App {
         true
     }
 
-    /// The shown run with a name for its folder, unless it cannot be kept. The user is told why.
-    pub(super) fn run_to_keep(&mut self) -> Option<(Arc<RunView>, String)> {
-        let refusal = match self.view.run() {
-            None => "There is no run to keep.",
-            Some(run) if run.forked.is_some() => {
-                "A fork cannot be kept as results: results hold the inputs of one run, and a fork \
-                 also needs its original."
-            }
-            Some(run) => {
-                let inputs = &run.chronicle.inputs;
-                let name = format!("{}-{}", inputs.scenario().name, inputs.seed().0);
-                return Some((Arc::clone(run), name));
-            }
-        };
-        self.view.show_error(refusal);
-        None
+    /// The shown run. Without one, the user is told so.
+    pub(super) fn run_to_keep(&mut self) -> Option<Arc<RunView>> {
+        let run = self.view.run().cloned();
+        if run.is_none() {
+            self.view.show_error("There is no run to keep.");
+        }
+        run
     }
 
     pub(super) fn keep_run(&mut self) {
-        if let Some((run, name)) = self.run_to_keep() {
-            self.ask_where_to_write(&name, Writing::Run(run));
-        }
+        let Some(run) = self.run_to_keep() else { return };
+        let inputs = &run.chronicle.inputs;
+        let fork = run.forked.map_or_else(String::new, |_| format!("-fork-{}", run.id.0));
+        let name = format!("{}-{}{fork}", inputs.scenario().name, inputs.seed().0);
+        self.ask_where_to_write(&name, Writing::Run(run));
     }
 
     /// Saves a table of the shown run, as `hms export` does. Incidents also get their seed.
@@ -400,7 +395,9 @@ impl App {
             Writing::Window => self.screenshot = Some(path),
             Writing::Run(run) => {
                 self.workers.start(move |desk| {
-                    if let Some(folder) = keep(desk, &run.chronicle.inputs, &path) {
+                    if (run.forked.is_none() || can_keep_fork(desk, &run.chronicle))
+                        && let Some(folder) = keep(desk, &run.chronicle.inputs, &path)
+                    {
                         desk.report(Report::Kept(run.id, folder));
                     }
                 });

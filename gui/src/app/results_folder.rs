@@ -54,7 +54,11 @@ impl App {
 
     /// Writes the shown run among the results, and returns the command that replays it.
     pub(super) fn keep_for_command(&mut self) -> Option<String> {
-        let (run, _) = self.run_to_keep()?;
+        let run = self.run_to_keep()?;
+        if run.forked.is_some() {
+            self.view.show_error("No command makes a fork: keep it as results first, under File.");
+            return None;
+        }
         let folder = self.keep_among_results(run.chronicle.inputs.clone())?;
         Some(format!("hms replay {}", quoted(&folder)))
     }

@@ -63,6 +63,10 @@ fn left_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     }
     ui.add_space(4.0);
     ui.menu_button("File", |ui| file_menu(ui, view, commands));
+    if view.has_model && view.drafts.is_edited() {
+        let mark = RichText::new("unsaved").color(Colors::of(ui).warn);
+        ui.label(mark).on_hover_text("The model has edits that are in no file. File saves them.");
+    }
     if let Some(name) = subject(view) {
         ui.add(Label::new(RichText::new(name).weak()).truncate());
     }
@@ -70,8 +74,9 @@ fn left_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
 
 /// The scenario and the settings that the page is about, which need not be the model.
 fn subject(view: &View) -> Option<String> {
-    let name =
-        |inputs: &Inputs, settings: &str| format!("{}  ·  {settings}", inputs.scenario().name);
+    let name = |inputs: &Inputs, settings: &str| {
+        format!("{}  ·  settings: {settings}", inputs.scenario().name)
+    };
     let shows_run = view.page == Page::Simulate
         && !matches!(view.tab, Tab::Risks | Tab::Policy | Tab::Scorecard);
     let shows_search = matches!(view.page, Page::Optimize | Page::Export);

@@ -3,7 +3,6 @@
 
 pub mod advice;
 pub mod campaign;
-pub mod distribution;
 pub mod draft;
 pub mod editing;
 pub mod examples;

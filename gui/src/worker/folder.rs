@@ -102,6 +102,25 @@ pub fn keep(desk: &Desk, inputs: &hms_inputs::Inputs, folder: &Path) -> Option<P
     written.map_err(|error| desk.show_failure(&error)).ok()
 }
 
+/// Whether the inputs of a fork give its figures when they run from the start. Otherwise a folder
+/// would hold another run than the one that is shown, and the user is told so.
+pub fn can_keep_fork(desk: &Desk, fork: &Chronicle) -> bool {
+    let Ok(again) = fork.inputs.trial().run().map_err(|error| desk.show_error(error.to_string()))
+    else {
+        return false;
+    };
+
+    let mut kinds = again.objectives.iter().map(|objective| objective.definition.kind);
+    let is_same = kinds.all(|kind| again.value(kind) == fork.value(kind));
+    if !is_same {
+        desk.show_error(
+            "A folder holds a run from its start, and there the changes of this fork give other \
+             figures. Export saves its charts and tables.",
+        );
+    }
+    is_same
+}
+
 /// Writes a table of a results folder in some format.
 pub fn write_table(desk: &Desk, folder: &Path, table: Table, format: export::Format, path: &Path) {
     let mut bytes = Vec::new();

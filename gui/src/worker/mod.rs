@@ -27,8 +27,8 @@ pub use dialog::{pick, save_as};
 pub use exchange::{export, fix, import, review};
 pub use experiment::{IfLong, News, experiment};
 pub use folder::{
-    holds_results, keep, list_results, look_near, measure, open, write_file, write_sheet,
-    write_table,
+    can_keep_fork, holds_results, keep, list_results, look_near, measure, open, write_file,
+    write_sheet, write_table,
 };
 use hms_inputs::InputError;
 pub use optimize::{Task, optimize, plan};

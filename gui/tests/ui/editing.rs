@@ -157,3 +157,22 @@ fn a_saved_model_opens_with_its_settings_and_another_one_without_them() {
         assert!(*bench.state().view.drafts.inputs.as_ref().unwrap().stack() == expected, "{file}");
     }
 }
+
+#[test]
+fn an_unsaved_drawing_is_marked_and_named_when_it_keeps_a_file_from_opening() {
+    let (folder, mut bench) = crate::ui::bench::new_user();
+    settle(&mut bench);
+    click(&mut bench, "Draw a system");
+    let drawn = format!("{}\n# edited", bench.state().view.drafts.scenario.text);
+    bench.state_mut().want(Command::Edit(Draft::Scenario, drawn));
+    let other = folder.path().join("other.toml");
+    std::fs::write(&other, crate::ui::bench::SCENARIO).unwrap();
+    bench.state_mut().want(Command::Open(other));
+    settle(&mut bench);
+
+    bench.get_by_label_contains("Your edits of the scenario are not in any file. ");
+    bench.get_by_label("unsaved");
+    bench.state_mut().want(Command::Save(Draft::Scenario));
+    settle(&mut bench);
+    assert!(bench.query_by_label("unsaved").is_none());
+}

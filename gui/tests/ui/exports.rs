@@ -114,13 +114,11 @@ fn from_time_travel_and_the_chain_of_an_incident() {
 #[test]
 fn from_recovery() {
     let (_guard, mut bench, path) = saving(Tab::Figures);
-    save_plot(
-        &mut bench,
-        "Cumulative distribution: time to restore service: fault to normal service",
-        "Save as SVG…",
-    );
+    save_plot(&mut bench, "Time to detect chart", "Save as SVG…");
     save_plot(&mut bench, "CPU time of the stack by component", "Save as PNG…");
-    save_table(&mut bench, "Save times by kind");
+    for way in ["Save as CSV…", "Save as Parquet…"] {
+        save_plot(&mut bench, "Time to detect chart", way);
+    }
     save_table(&mut bench, "Save objectives");
     check(&path, 1, 1, 2);
 }

@@ -123,7 +123,7 @@ fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
     }
     bench.get_by_label("continue");
     open(&mut bench, "self-healing, guided");
-    bench.get_by_label("self-healing  ·  full");
+    bench.get_by_label("self-healing  ·  settings: full");
     assert_eq!(bench.state().view.request, request);
     click(&mut bench, "Continue optimization");
     let search = folder.path().join("results/self-healing-evolved");

@@ -114,3 +114,41 @@ fn a_run_has_the_reason_and_the_times_to_detect_of_the_command() {
         chronicle.incidents.number("detection_s").unwrap()[2],
     ));
 }
+
+#[test]
+fn the_first_run_has_a_headline_of_two_numbers_and_says_what_its_settings_are() {
+    let (_folder, mut bench) = new_user();
+    settle(&mut bench);
+    click(&mut bench, "Self-healing");
+
+    let headline = bench.state().view.sentence().unwrap().to_owned();
+    let numbers = headline.split(' ').filter(|word| word.contains(char::is_numeric));
+    assert!(headline.starts_with("A host crashed") && numbers.count() == 2, "{headline}");
+    bench.get_by_label("settings: full");
+}
+
+#[test]
+fn figures_says_never_of_faults_that_the_tiles_call_not_restored() {
+    let lasting = "[[fault]]\nkind = 'errors'\nshare = 1.0\nat = '8s'\nfor = '1h'\n\
+                   name = 'for good'\ntarget.service = 'api'";
+    let mut bench = bench_with(Options::default(), &format!("{SCENARIO}\n{lasting}"));
+    settle(&mut bench);
+    for command in [Command::Run, Command::ShowTab(Tab::Figures)] {
+        bench.state_mut().want(command);
+        settle(&mut bench);
+    }
+
+    let run = bench.state().view.run().unwrap().clone();
+    assert_eq!(run.figures[3].note, "1 of 3 not restored");
+    let curve = &run.recovery.charts[0].as_ref().unwrap().curves[0];
+    assert_eq!(curve.points.last().unwrap()[1].round(), 67.0);
+    let restored = |name: &str| {
+        let row = run.recovery.rows.iter().find(|row| row.name == name).unwrap();
+        row.times[0].clone().unwrap()
+    };
+    assert_eq!(restored("for good"), ["0 of 1", "never"]);
+    let [count, mean] = restored("all faults");
+    assert_eq!((count.as_str(), &mean), ("2 of 3", &run.figures[3].value.replace("over", "≥")));
+    bench.get_by_label("Time to restore service chart");
+    bench.get_by_label(&mean);
+}

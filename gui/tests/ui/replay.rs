@@ -54,7 +54,67 @@ fn a_host_that_is_broken_by_click_is_down_in_a_fork() {
         .find(|episode| episode.name.contains("broken by hand"))
         .unwrap();
     assert_eq!((broken.start, broken.nodes.as_slice()), (at(2_001), &[NodeId(1)][..]));
-    assert!(view.sentence().unwrap().starts_with("n1 was down from 2 s on, detected in "));
+    assert!(view.sentence().unwrap().starts_with("Host n1 was down from 2 s on, detected in "));
+}
+
+#[test]
+fn a_fork_is_kept_as_a_folder_that_replays_unless_it_differs_from_a_run_from_the_start() {
+    let (_guard, path) = crate::ui::bench::folder();
+    let options = crate::app::Options { exports: Some(path.clone()), ..Default::default() };
+    let mut bench = crate::ui::bench::ran_with(options, Tab::Hosts);
+    let mut keep_after = |fork: Command| {
+        let original = bench.state().view.runs[0].id;
+        for command in [Command::Show(original), Command::Seek(at(4_000)), fork] {
+            bench.state_mut().want(command);
+            crate::ui::bench::settle(&mut bench);
+        }
+        let fork = bench.state().view.run().unwrap().clone();
+        assert!(fork.forked.is_some());
+        bench.state_mut().want(Command::Keep);
+        crate::ui::bench::settle(&mut bench);
+        let messages = bench.state().view.messages.iter().map(|message| message.text.clone());
+        (path.join(format!("small-1-fork-{}", fork.id.0)), fork, messages.collect::<String>())
+    };
+
+    let (folder, fork, messages) = keep_after(Command::Inject(NodeId(1), Injection::Break));
+    assert!(folder.exists(), "{messages}");
+    let stored = hms_results::replay::stored_inputs(&hms_results::read(&folder).unwrap()).unwrap();
+    let replayed = hms_inspect::session::Chronicle::of(&stored, stored.trial().run().unwrap());
+    assert_eq!(replayed.episodes.len(), 3);
+    // A fork numbers a new fault after the others.
+    let times = |run: &hms_inspect::session::Chronicle| {
+        let all = run.episodes.iter();
+        all.map(|fault| (fault.name.clone(), fault.start, fault.detected, fault.recovered))
+            .collect::<std::collections::BTreeSet<_>>()
+    };
+    assert_eq!(times(&replayed), times(&fork.chronicle));
+
+    let hasty = hms_trial::parse_stack("health.heartbeat = '20ms'").unwrap();
+    let (folder, _, messages) =
+        keep_after(Command::Fork { scenario: None, stack: Some(Box::new(hasty)) });
+    assert!(messages.contains("give other figures") && !folder.exists(), "{messages}");
+}
+
+#[test]
+fn hosts_that_still_boot_after_their_fault_count_as_down() {
+    let crash = "[[fault]]\nkind = 'crash'\nat = '8s'\nfor = '200ms'\ntarget = { node = 1 }";
+    let options = crate::app::Options { tab: Some(Tab::Hosts), ..Default::default() };
+    let scenario = format!("{}\n{crash}", crate::ui::bench::SCENARIO);
+    let mut bench = crate::ui::bench::bench_with(options, &scenario);
+    crate::ui::bench::settle(&mut bench);
+
+    for (command, count) in [
+        (Command::Run, None),
+        (Command::Seek(at(7_900)), Some(0)),
+        (Command::Seek(at(8_500)), Some(1)),
+    ] {
+        bench.state_mut().want(command);
+        bench.state_mut().want(Command::ShowTab(Tab::Hosts));
+        crate::ui::bench::settle(&mut bench);
+        if let Some(count) = count {
+            bench.get_by_label(&format!("hosts down {count}"));
+        }
+    }
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The parts of the tab Hosts: a run while it is in progress, and the counts of an instant.
 
 use egui::{ComboBox, Ui};
-use hms_inspect::session::{Affected, Truth};
+use hms_inspect::session::{Affected, NodeState, Truth};
 use hms_machine::Instant;
 use hms_results::plots::{Chart, ChartCurve};
 use hms_trial::Requests;
@@ -89,16 +89,20 @@ pub(super) fn speed_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
 
 /// What is true at the instant, in a row.
 pub(super) fn counts_ui(ui: &mut Ui, truth: &Truth, affected: &[Affected], agents: usize) {
+    let down = truth.nodes.iter().filter(|state| **state == NodeState::Down).count();
     let figures = [
+        (
+            format!("hosts down {down}"),
+            "Hosts that have crashed, or still boot after the end of their fault.",
+        ),
         (
             format!("replicas ready {} of {agents}", truth.agents_ready()),
             "Replicas that accept requests, on any host.",
         ),
         (
-            format!("unhealthy {}", affected.len()),
+            format!("up but unhealthy {}", affected.len()),
             "Hosts and processes that are up and stuck, slow, degraded, overloaded or cut off.",
         ),
-        (format!("active faults {}", truth.faults.len()), "Faults that have begun and not ended."),
         (
             format!("suspicions {}", truth.suspicions.len()),
             "Pairs of nodes of which one suspects the other: the arrows on the map. Of more than \

@@ -382,7 +382,8 @@ fn legend_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command
         });
         combo.response.labelled_by(ui.label(small("compared with")).id);
     }
-    let name = overlaid.map_or_else(|| run.configuration.clone(), |other| run.name_beside(other));
+    let name = overlaid
+        .map_or_else(|| format!("settings: {}", run.configuration), |other| run.name_beside(other));
     let color = color_beside(colors, run, overlaid.map(AsRef::as_ref));
     ui.label(RichText::new(name).font(bold(Size::Small)).color(color));
 }

@@ -7,6 +7,7 @@ mod name;
 mod pushes;
 mod quorum;
 pub mod reasons;
+mod recovery;
 mod story;
 mod timeline;
 mod windows;
@@ -21,13 +22,13 @@ use hms_scenario::model::Assumption;
 use hms_sim::world::Traffic;
 
 use super::RunId;
-use super::distribution::Distribution;
 use super::graph::Graph;
 use super::lanes::{Lane, Look, Mark, Subject};
 use super::pyramid::Pyramid;
 pub use figures::Figure;
 pub use name::changes;
 pub use pushes::Push;
+pub use recovery::{RecoveryRow, RunRecovery, TIMES};
 pub use story::{Band, FAULTS_SHOWN, Story};
 pub use windows::{Window, windows};
 
@@ -77,8 +78,8 @@ pub struct RunView {
     pub series: Vec<Pyramid>,
     /// The seconds over which charts and graph count, if the run has few requests.
     pub window: Option<f64>,
-    /// Per kind of fault: detection and recovery.
-    pub kinds: Vec<KindTimes>,
+    /// The times of its faults.
+    pub recovery: RunRecovery,
     /// Finds the chain of any incident.
     pub chains: ChainIndex,
     /// Client requests that failed or got a fallback response, by service and reason, the most
@@ -102,26 +103,6 @@ impl Flow {
         let attempts_max = counts.map(|counts| counts.attempts).max().unwrap_or(0);
         Some(Flow { traffic, attempts_max })
     }
-}
-
-/// Times of all incidents of one kind, seconds.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct KindTimes {
-    /// Kind of fault; `all` for every kind together.
-    pub kind: String,
-    /// Incidents.
-    pub incidents: usize,
-    /// Time to restore service.
-    pub restore: Distribution,
-    /// From the beginning of a fault until the success rate of clients and callers was back to
-    /// normal, if any were affected.
-    pub outage: Distribution,
-    /// From the first effect of a fault to its first detection.
-    pub notice: Distribution,
-    /// From when recovery was possible until the effects of the fault were gone.
-    pub recovery: Distribution,
-    /// From the first detection until service was restored.
-    pub service: Distribution,
 }
 
 /// Where a run comes from.
@@ -217,7 +198,6 @@ impl RunView {
             }
         };
         let series = chronicle.columns.iter().map(|column| pyramid(&column.values)).collect();
-        let kinds = kinds(&chronicle);
         let pushes = pushes::pushes(&chronicle);
         let warnings = hms_inputs::effects::warnings::of_inputs(&chronicle.inputs);
         let label = name::label(&chronicle.inputs, &origin);
@@ -229,6 +209,7 @@ impl RunView {
             .map(|service| service.name.clone())
             .collect();
         let configuration = name::configuration(&chronicle.inputs, &origin);
+        let recovery = RunRecovery::of(&chronicle, &label, &configuration);
         let Origin { folder, forked, wall, .. } = origin;
         let losses = chronicle.reasons.as_deref().map(losses::losses);
         RunView {
@@ -253,7 +234,7 @@ impl RunView {
             lanes,
             series,
             window: windows::length(&chronicle.picture.intervals),
-            kinds,
+            recovery,
             chains,
             losses,
             chronicle,
@@ -307,33 +288,4 @@ pub fn node_name(chronicle: &Chronicle, node: NodeId) -> String {
     } else {
         node.to_string()
     }
-}
-
-fn kinds(chronicle: &Chronicle) -> Vec<KindTimes> {
-    let mut names: Vec<&str> =
-        chronicle.episodes.iter().map(|episode| episode.kind.as_str()).collect();
-    names.sort_unstable();
-    names.dedup();
-    let of = |name: Option<&str>| {
-        let mine = || {
-            chronicle
-                .episodes
-                .iter()
-                .filter(move |episode| name.is_none_or(|name| episode.kind == name))
-        };
-        KindTimes {
-            kind: name.map_or_else(|| "all".to_owned(), |name| name.replace('_', " ")),
-            incidents: mine().count(),
-            restore: Distribution::new(
-                mine()
-                    .filter(|episode| episode.is_judged)
-                    .filter_map(|episode| episode.restore_seconds),
-            ),
-            outage: Distribution::new(mine().filter_map(|episode| episode.outage_seconds)),
-            notice: Distribution::new(mine().filter_map(|episode| episode.detection_seconds)),
-            recovery: Distribution::new(mine().filter_map(|episode| episode.recovery_seconds)),
-            service: Distribution::new(mine().filter_map(|episode| episode.service_seconds)),
-        }
-    };
-    std::iter::once(of(None)).chain(names.into_iter().map(|name| of(Some(name)))).collect()
 }

@@ -172,17 +172,23 @@ fn sentence(chronicle: &Chronicle, pushes: &[Push]) -> String {
             all => format!("With {} faults, {errors}.", all.len()),
         };
     };
+    let restored = if worst.is_censored {
+        "not restored within the run".to_owned()
+    } else {
+        format!("restored after {}", time_text(outage))
+    };
+
+    // A crash explains its outage by itself. Its caption has the host, and the times until it booted.
+    if worst.kind == "crash" && worst.nodes.len() == 1 {
+        return format!("A host crashed, and service was {restored}; {errors}.");
+    }
+
     let what = happening(chronicle, worst);
     let retries =
         amplification(chronicle, worst, outage).map_or_else(String::new, |(service, factor)| {
             let service = if what.starts_with(&format!("{service} ")) { "it" } else { service };
             format!(", retries sent {service} {factor:.1} attempts per call,")
         });
-    let restored = if worst.is_censored {
-        "not restored within the run".to_owned()
-    } else {
-        format!("restored after {}", time_text(outage))
-    };
     format!("{what}{retries} and service was {restored}; {errors}.")
 }
 
@@ -247,7 +253,7 @@ fn with_detection(chronicle: &Chronicle, episode: &Episode) -> String {
     format!("{}, {detection}", happening(chronicle, episode))
 }
 
-/// What a fault did, and for how long: `n5 was down for 15 s`.
+/// What a fault did, and for how long: `Host n5 was down for 15 s`.
 fn happening(chronicle: &Chronicle, episode: &Episode) -> String {
     let lasting = match end_of(chronicle, episode).filter(|end| *end < chronicle.end()) {
         Some(end) if end == episode.start => String::new(),
@@ -281,7 +287,7 @@ fn what_happened(chronicle: &Chronicle, episode: &Episode) -> Option<String> {
     // Partitions and surges are told with their parameters.
     Some(match &fault.kind {
         FaultKind::Partition(PartitionShape::Isolate(node)) => {
-            format!("{} was cut off", node_name(chronicle, *node))
+            format!("Host {} was cut off", node_name(chronicle, *node))
         }
         FaultKind::Partition(_) => "The network was partitioned".to_owned(),
         FaultKind::Surge { factor } => format!("{} sent {factor:.1} times the load", target?),
@@ -293,7 +299,9 @@ fn what_happened(chronicle: &Chronicle, episode: &Episode) -> Option<String> {
 fn target_name(chronicle: &Chronicle, victims: &Victims) -> Option<String> {
     let scenario = chronicle.inputs.scenario();
     Some(match victims {
-        Victims::Nodes(nodes) if nodes.len() == 1 => node_name(chronicle, nodes[0]),
+        Victims::Nodes(nodes) if nodes.len() == 1 => {
+            format!("Host {}", node_name(chronicle, nodes[0]))
+        }
         Victims::Nodes(nodes) => format!("A group of {} hosts", nodes.len()),
         Victims::Load(load) => scenario.loads[*load].name.clone(),
         Victims::Service(service) => scenario.services[service.index()].name.clone(),
@@ -425,7 +433,8 @@ mod tests {
         let sentence = run.injection_sentence("mine", None).unwrap();
         // The host is still booting when the run ends.
         assert!(
-            sentence.starts_with(&format!("n1 was down from 1 s on, detected in {detection}; ")),
+            sentence
+                .starts_with(&format!("Host n1 was down from 1 s on, detected in {detection}; ")),
             "{sentence}"
         );
         assert_eq!(sentence.contains("no request failed"), run.failed_requests() == 0);
@@ -435,7 +444,8 @@ mod tests {
         let run = RunView::new(RunId(2), Origin::default(), chronicle_with(&quick, 1));
         let sentence = run.injection_sentence("mine", None).unwrap();
         assert!(
-            sentence.starts_with("n1 was down for 2.4 s (2 s, and 400 ms until it had booted), "),
+            sentence
+                .starts_with("Host n1 was down for 2.4 s (2 s, and 400 ms until it had booted), "),
             "{sentence}"
         );
         assert_eq!(run.story.band_at(3.5, 0.0), None);

@@ -70,7 +70,10 @@ impl Rule {
 
     /// Its name in a chart.
     pub(crate) fn label(self) -> String {
-        self.key().replace('-', " ")
+        match self {
+            Rule::ShortestWaits => "all timers at their lowest".to_owned(),
+            _ => self.key().replace('-', " "),
+        }
     }
 
     /// The rule as a candidate, with those of its changes that are valid in a space. `calm` is the

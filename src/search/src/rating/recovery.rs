@@ -24,7 +24,7 @@ pub struct Recovery {
 }
 
 /// The times of some faults.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Faults(pub(crate) Vec<Times>);
 
 /// The times of one fault, in seconds.
@@ -123,7 +123,7 @@ impl Recovery {
 
 impl Faults {
     /// Adds the faults of a run, with its seed if that alone finds the run again.
-    pub(crate) fn add(
+    pub fn add(
         &mut self,
         seed: Option<Seed>,
         names: &[String],
@@ -142,6 +142,15 @@ impl Faults {
                 name: names.get(position).cloned(),
             });
         }
+    }
+
+    /// Those of each name, in the order of the names.
+    pub fn by_name(&self) -> Vec<(String, Faults)> {
+        let mut named: BTreeMap<String, Faults> = BTreeMap::new();
+        for fault in &self.0 {
+            named.entry(fault.label().to_owned()).or_default().0.push(fault.clone());
+        }
+        named.into_iter().collect()
     }
 
     pub(crate) fn mean_time_to_restore(&self, name: &str) -> Option<f64> {

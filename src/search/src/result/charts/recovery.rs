@@ -50,6 +50,22 @@ impl Time {
         }
     }
 
+    /// Its distribution over the faults of one `run` with some `settings`; `None` if none took any.
+    pub fn chart_of_run(self, run: &str, settings: &str, faults: &Faults) -> Option<Chart> {
+        let alone = Recovery { baseline: Faults::default(), optimized: faults.clone() };
+        let chart = distribution(&[(settings, 0, &alone)], self)?;
+        Some(Chart { subtitle: format!("The faults of {run}"), ..chart })
+    }
+
+    /// For how many of some faults it has ended, and its mean; `None` if none of them has it.
+    pub fn figures(self, faults: &Faults) -> Option<[String; 2]> {
+        let times = faults.0.iter().filter_map(|fault| self.of(fault));
+        let ended = times.clone().filter(|(_, is_bound)| !is_bound).count();
+        let mean = self.mean_text(faults)?;
+        let mean = if ended == 0 { "never".to_owned() } else { mean };
+        Some([format!("{ended} of {}", times.count()), mean])
+    }
+
     fn mean_text(self, faults: &Faults) -> Option<String> {
         let times = faults.0.iter().filter_map(|fault| self.of(fault));
         let mark = if times.clone().any(|(_, is_bound)| is_bound) { "≥ " } else { "" };
