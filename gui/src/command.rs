@@ -192,7 +192,7 @@ pub enum Command {
     KeepForSearch,
     /// Write a chart of the shown run.
     ExportPicture(hms_results::plots::Kind, hms_results::plots::Format),
-    /// Write a chart that is on screen, with a width and a height if these were chosen.
+    /// Write a chart that is on screen, with a width and a height in millimetres if these were chosen.
     ExportChart(Box<hms_results::plots::Chart>, hms_results::plots::Format, Option<[u32; 2]>),
     /// Write bars that are on screen.
     ExportBars(Box<hms_results::plots::Bars>, hms_results::plots::Format),

@@ -333,6 +333,6 @@ fn the_curve_is_drawn_into_the_file_that_is_named() {
     let picture = std::fs::read_to_string(bench.path("elections.svg")).unwrap();
     assert!(picture.contains("without a leader after a crash") && picture.contains("recommended"));
     bench
-        .hms(&["advise", "election", "etcd-3-members", "--plot", "x.pdf"])
-        .fails(2, &["x.pdf", ".svg or .png"]);
+        .hms(&["advise", "election", "etcd-3-members", "--plot", "x.jpg"])
+        .fails(2, &["x.jpg", ".svg, .png or .pdf"]);
 }

@@ -218,6 +218,42 @@ fn names_are_never_cut_and_an_axis_that_cannot_be_drawn_says_why() {
 }
 
 #[test]
+fn a_figure_for_a_paper_has_its_width_title_and_names_and_the_same_bytes_each_time() {
+    let bench = Bench::new();
+    let cases = "case = [{ name = 'ours' }, { name = 'theirs', stack = 'off' }]";
+    let axes = "[axes]\n'stack.retry.attempts' = [1, 2]";
+    sweep(&bench, &format!("replicates = 2\nobjectives = ['error_rate']\n{cases}\n{axes}"));
+    let plot = |file: &str| {
+        let flags = "--width 85 --title Mine --rename theirs=Kubernetes";
+        line(&bench, &format!("plot out {flags} --out {file}")).ok();
+        String::from_utf8_lossy(&fs::read(bench.path(file)).unwrap()).into_owned()
+    };
+
+    let pdf = plot("one.pdf");
+    assert!(pdf.starts_with("%PDF-") && pdf.contains("/MediaBox [0 0 240.9"));
+    assert!(pdf == plot("two.pdf"));
+    let svg = plot("one.svg");
+    assert_eq!(
+        ["Mine", "Kubernetes", "theirs"].map(|text| svg.contains(text)),
+        [true, true, false]
+    );
+
+    line(&bench, "run small.toml --out run").ok();
+    line(&bench, "plot run --kind goodput --title Mine --rename failed=lost --out run.svg").ok();
+    let svg = fs::read_to_string(bench.path("run.svg")).unwrap();
+    assert!(svg.contains("\nMine\n") && svg.contains("\nlost\n") && !svg.contains("\nfailed\n"));
+
+    for (flags, cause) in [
+        ("out --rename thiers=x", "no legend, subtitle or title of an axis has `thiers`"),
+        ("out --rename theirs", "OLD=NEW"),
+        ("out --width 8.5", "whole millimetres from 60 to 400"),
+        ("run --width 85", "--width is for a sweep or a search"),
+    ] {
+        line(&bench, &format!("plot {flags}")).fails(2, &[cause]);
+    }
+}
+
+#[test]
 fn a_finished_sweep_is_bundled_whole_and_a_damaged_bundle_leaves_nothing() {
     let bench = Bench::new();
     sweep(&bench, "replicates = 1");

@@ -228,11 +228,11 @@ impl App {
             Command::Keep => self.keep_run(),
             Command::ExportPicture(kind, format) => self.export_picture(kind, format),
             Command::ExportChart(chart, format, size) => {
-                let name = format!("{}.{}", file_name(&chart.title), format.name());
-                let draw = move || match size {
-                    Some(size) => plots::draw_chart_sized(&chart, format, plots::Tone::Light, size),
-                    None => plots::draw_chart(&chart, format, plots::Tone::Light),
-                };
+                let title = if chart.title.is_empty() { "chart" } else { &chart.title };
+                let name = format!("{}.{}", file_name(title), format.name());
+                let [width_mm, height_mm] = size.map_or([None; 2], |size| size.map(Some));
+                let sized = plots::Appearance { width_mm, height_mm, ..Default::default() };
+                let draw = move || plots::draw_chart(&chart, format, sized);
                 self.ask_where_to_write(&name, Writing::Picture(Box::new(draw)));
             }
             Command::ExportBars(bars, format) => {

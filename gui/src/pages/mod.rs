@@ -49,9 +49,7 @@ impl Pages {
             Page::Experiments => self.experiments.ui(&mut ui, area, view, commands),
             Page::Results => self.results.ui(&mut ui, area, view, commands),
         }
-        if let Some(chart) = &view.enlarged {
-            self.enlarged.ui(ui.ctx(), chart, commands);
-        }
+        self.enlarged.ui(ui.ctx(), view.enlarged.as_ref(), commands);
     }
 }
 

@@ -9,7 +9,7 @@ use hms_results::plots::{Chart, ChartCurve};
 use hms_search::charts::HELD_OUT;
 
 use super::card::{region, small};
-use super::scatter::Scatter;
+use super::scatter::{Axis, Scatter};
 use super::{curves, legend, save};
 use crate::command::Command;
 use crate::theme::{Colors, Size, regular};
@@ -43,8 +43,6 @@ pub enum Frame {
     Bare,
     /// A legend, and the title of the horizontal axis.
     Legend,
-    /// The same in the larger view.
-    Large,
 }
 
 impl<'a> Shown<'a> {
@@ -61,10 +59,40 @@ pub fn chart_ui(
     shown: Shown<'_>,
     commands: &mut Vec<Command>,
 ) -> Scatter {
+    // Another chart in the same place begins without the zoom and the hidden curves of this one.
+    let name = format!("{} {} {}", chart.title, chart.across, chart.up);
+    let (mut axes, scatter, rest) = framed_ui(ui, chart, &name, shown);
+    let chart = rest.as_ref().unwrap_or(chart);
+    save::examine(&mut axes, (&scatter, 1.0), shown.name, commands, || on_axes(chart, &scatter));
+    scatter
+}
+
+/// The same in the larger view, where its texts may change. Returns the means to make the chart
+/// that is on the screen.
+pub fn large_ui<'a>(ui: &mut Ui, chart: &'a Chart) -> impl FnOnce() -> Chart + use<'a> {
+    let shown = Shown { frame: Frame::Legend, ..Shown::new("Enlarged chart", &compact) };
+    let (mut axes, scatter, rest) = framed_ui(ui, chart, shown.name, shown);
+    save::examine_large(&mut axes, &scatter, shown.name);
+    move || save::as_shown(on_axes(rest.as_ref().unwrap_or(chart), &scatter), &scatter, 1.0)
+}
+
+/// A chart between the ends that the axes have on the screen.
+fn on_axes(chart: &Chart, scatter: &Scatter) -> Chart {
+    Chart { window: Some(scatter.axes.each_ref().map(Axis::ends)), ..chart.clone() }
+}
+
+/// Draws legend and curves, and remembers what the user does to them under a `name`. Returns the
+/// part of the screen with the axes, these, and the chart without its hidden curves if it has any.
+fn framed_ui(
+    ui: &mut Ui,
+    chart: &Chart,
+    name: &str,
+    shown: Shown<'_>,
+) -> (Ui, Scatter, Option<Chart>) {
     let mut rest = None;
     let mut area = ui.available_rect_before_wrap();
-    if matches!(shown.frame, Frame::Legend | Frame::Large) {
-        rest = legend_ui(ui, chart);
+    if shown.frame == Frame::Legend {
+        rest = legend_ui(ui, chart, name);
         area = ui.available_rect_before_wrap();
         let (font, color) = (regular(Size::Small), Colors::of(ui).weak);
         ui.painter().text(
@@ -78,30 +106,14 @@ pub fn chart_ui(
     }
     let chart = rest.as_ref().unwrap_or(chart);
 
-    // Another chart in the same place begins without the zoom of this one.
-    let ui = &mut region(ui, area, &format!("{} {} {}", chart.title, chart.across, chart.up));
-    let scatter = curves::draw(ui, chart, shown.text, shown.frame != Frame::Names);
+    let mut axes = region(ui, area, name);
+    let scatter = curves::draw(&mut axes, chart, shown.text, shown.frame != Frame::Names);
     if let Some(pointer) =
         scatter.response.hover_pos().filter(|_| shown.has_values && chart.map.is_none())
     {
-        values_ui(ui, chart, &scatter, pointer, shown.text);
+        values_ui(&axes, chart, &scatter, pointer, shown.text);
     }
-
-    if shown.frame == Frame::Large {
-        scatter.examine(ui, false);
-        let whole = || save::as_shown(chart.clone(), &scatter, 1.0);
-        save::offer(
-            ui,
-            (&scatter.response, shown.name),
-            None,
-            |ui| scatter.menu_ui(ui),
-            commands,
-            whole,
-        );
-    } else {
-        save::examine(ui, (&scatter, 1.0), shown.name, commands, || chart.clone());
-    }
-    scatter
+    (axes, scatter, rest)
 }
 
 /// A chart of some height among other things, with a line at the `cursor`. Returns the value on the
@@ -212,8 +224,8 @@ fn point_at(curve: &ChartCurve, across: f64) -> Option<usize> {
 }
 
 /// The names of the curves. A click on one hides its curve; returns the chart without those.
-fn legend_ui(ui: &mut Ui, chart: &Chart) -> Option<Chart> {
-    let memory = ui.scope_id().with(("hidden curves", &chart.title));
+fn legend_ui(ui: &mut Ui, chart: &Chart, name: &str) -> Option<Chart> {
+    let memory = ui.scope_id().with(("hidden curves", name));
     let mut hidden: BTreeSet<String> = ui.data(|data| data.get_temp(memory)).unwrap_or_default();
     if chart.curves.len() > 1 {
         let named = chart

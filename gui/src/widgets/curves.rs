@@ -1,7 +1,7 @@
 //! Draws what a [`Chart`] has: lines with their bands, dots with their bars, or a heat map.
 
 use egui::{Align2, Color32, Mesh, Pos2, Rect, Shape, Stroke, Ui, vec2};
-use hms_results::plots::{BASELINE_COLOR, Chart, ChartCurve, CurveRole, HeatMap};
+use hms_results::plots::{BASELINE_COLOR, Chart, ChartCurve, CurveRole, HeatMap, Shares};
 
 use super::scatter::{Axis, Scatter};
 use crate::theme;
@@ -176,7 +176,10 @@ fn axes(chart: &Chart) -> [Axis; 2] {
     let across = match chart.ticks.len() {
         0 if chart.is_logarithmic => Axis::logarithmic(values(0)),
         0 if least < most
-            && (chart.curves[0].marked || chart.curves[0].dots || least > most / 2.0) =>
+            && (chart.curves[0].marked
+                || chart.curves[0].dots
+                || least > most / 2.0
+                || least < 0.0) =>
         {
             Axis::between(least - 0.02 * (most - least), most)
         }
@@ -226,54 +229,46 @@ fn draw_heat_map(ui: &Ui, scatter: &Scatter, map: &HeatMap, text: &dyn Fn(f64) -
 
 fn draw_curve(ui: &Ui, scatter: &Scatter, curve: &ChartCurve, color: Color32, is_dashed: bool) {
     let painter = ui.painter();
-    let is_finite = |values: &[f64; 2]| values.iter().all(|value| value.is_finite());
-    let has_bars = curve.dots || !curve.interval_across.is_empty();
-    let bar = |ends: [[f64; 2]; 2]| {
-        painter.line_segment(ends.map(|end| scatter.position(end)), Stroke::new(1.6, color))
-    };
+    let marks = curve.marks(&|point| scatter.shares(point));
+    let placed =
+        |line: &[Shares]| -> Vec<Pos2> { line.iter().map(|at| scatter.place(*at)).collect() };
 
-    let mut band = Mesh::default();
-    for ([x, _], ends) in
-        curve.points.iter().zip(&curve.interval).filter(|(_, ends)| is_finite(ends))
-    {
-        if has_bars {
-            bar(ends.map(|end| [*x, end]));
-        } else {
-            ends.iter().for_each(|end| {
-                band.colored_vertex(scatter.position([*x, *end]), color.gamma_multiply(0.14))
-            });
+    for band in &marks.bands {
+        let mut mesh = Mesh::default();
+        for corner in band.iter().flat_map(|[x, low, high]| [[*x, *low], [*x, *high]]) {
+            mesh.colored_vertex(scatter.place(corner), color.gamma_multiply(0.14));
         }
+        (2..mesh.vertices.len() as u32)
+            .for_each(|last| mesh.add_triangle(last - 2, last - 1, last));
+        painter.add(mesh);
     }
-    (2..band.vertices.len() as u32).for_each(|last| band.add_triangle(last - 2, last - 1, last));
-    painter.add(band);
-    for ([_, y], ends) in
-        curve.points.iter().zip(&curve.interval_across).filter(|(_, ends)| is_finite(ends))
-    {
-        bar(ends.map(|end| [end, *y]));
+    for bar in &marks.bars {
+        painter.line(placed(bar), Stroke::new(1.6, color));
     }
 
-    let has_room = 8.0 * (curve.points.len() as f32) < scatter.plot.width();
-    for part in curve.points.split(|point| !is_finite(point)) {
-        let mut line = scatter.line(part);
-        if curve.dots || (curve.marked && has_room) || line.len() == 1 {
-            let radius = if curve.dots && has_room { 5.0 } else { 3.5 };
-            painter.extend(line.iter().map(|dot| Shape::circle_filled(*dot, radius, color)));
-        }
-
+    for line in &marks.lines {
+        let mut line = placed(line);
         // Steps that are smaller than the line is wide would only fray it.
         if line.len() as f32 > scatter.plot.width() {
             line.dedup_by(|point, previous| point.distance(*previous) < 1.5);
         }
         line.dedup();
-        if curve.dots {
-            continue;
-        } else if is_dashed {
-            line.iter_mut().for_each(|point| *point = scatter.plot.expand(4.0).clamp(*point));
+        if is_dashed {
             painter.extend(Shape::dashed_line(&line, Stroke::new(1.3, color), 6.0, 4.0));
         } else {
             painter.line(line, Stroke::new(2.0, color));
         }
     }
+
+    let has_room = 8.0 * (marks.dots.len() as f32) < scatter.plot.width();
+    let radius = match (curve.dots, has_room) {
+        (true, true) => 5.0,
+        (true, false) | (false, true) => 3.5,
+        (false, false) => 2.0,
+    };
+    painter.extend(
+        marks.dots.iter().map(|dot| Shape::circle_filled(scatter.place(*dot), radius, color)),
+    );
 }
 
 /// Writes the name beside the last dot or along a line, where no other name or curve is. Returns its place.

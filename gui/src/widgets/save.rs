@@ -17,7 +17,8 @@ enum Saved {
     Numbers(export::Format),
 }
 
-const WAYS: [(&str, Saved); 4] = [
+const WAYS: [(&str, Saved); 5] = [
+    ("PDF", Saved::Picture(Format::Pdf)),
     ("SVG", Saved::Picture(Format::Svg)),
     ("PNG", Saved::Picture(Format::Png)),
     ("CSV", Saved::Numbers(export::Format::Csv)),
@@ -52,7 +53,13 @@ fn menu<T: Copy>(
 /// A menu with the formats of pictures; returns the one that was chosen. `what` is named in the menu:
 /// `Save the timeline as PNG…`.
 pub fn save_menu(ui: &Ui, response: &Response, what: &str) -> Option<Format> {
-    menu(ui, response, what, &[("SVG", Format::Svg), ("PNG", Format::Png)], |_| {})
+    menu(
+        ui,
+        response,
+        what,
+        &[("PDF", Format::Pdf), ("SVG", Format::Svg), ("PNG", Format::Png)],
+        |_| {},
+    )
 }
 
 /// Gives a drawing its name, and a menu that enlarges or saves it. The chart is built only on request.
@@ -63,7 +70,7 @@ pub fn save_by_menu(
     commands: &mut Vec<Command>,
     chart: impl FnOnce() -> Chart,
 ) {
-    offer(ui, (response, title), Some(false), |_| {}, commands, chart);
+    offer(ui, (response, title), false, |_| {}, commands, chart);
 }
 
 /// The same for a chart on axes, which can also be examined. What is saved has its present zoom and
@@ -77,37 +84,40 @@ pub fn examine(
 ) {
     let enlarges = scatter.examine(ui, true);
     let shown = || as_shown(chart(), scatter, factor);
-    offer(
-        ui,
-        (&scatter.response, title),
-        Some(enlarges),
-        |ui| scatter.menu_ui(ui),
-        commands,
-        shown,
-    );
+    offer(ui, (&scatter.response, title), enlarges, |ui| scatter.menu_ui(ui), commands, shown);
+}
+
+/// The same in the larger view, which has its own buttons for saving.
+pub(super) fn examine_large(ui: &mut Ui, scatter: &Scatter, title: &str) {
+    scatter.examine(ui, false);
+    scatter.response.widget_info(|| egui::WidgetInfo::labeled(Role::Image, true, title));
+    menu::<()>(ui, &scatter.response, "", &[], |ui| scatter.menu_ui(ui));
 }
 
 /// A chart with the zoom and the scales of some axes.
-pub fn as_shown(chart: Chart, scatter: &Scatter, factor: f64) -> Chart {
+pub(super) fn as_shown(chart: Chart, scatter: &Scatter, factor: f64) -> Chart {
     let [across, up] = scatter.axes.each_ref().map(|axis| axis.is_logarithmic() == Some(true));
     let window = scatter.zoom.window.map(|[across, up]| [across, up.map(|end| factor * end)]);
-    Chart { is_logarithmic: across, is_logarithmic_up: up, window, ..chart }
+    Chart {
+        is_logarithmic: across,
+        is_logarithmic_up: up,
+        window: window.or(chart.window),
+        ..chart
+    }
 }
 
-/// `enlarges` says whether the user has asked for the larger view; `None` if this is that view.
-pub(super) fn offer(
+/// `enlarges` says whether the user has asked for the larger view.
+fn offer(
     ui: &Ui,
     (response, title): (&Response, &str),
-    mut enlarges: Option<bool>,
+    mut enlarges: bool,
     mut further: impl FnMut(&mut Ui),
     commands: &mut Vec<Command>,
     chart: impl FnOnce() -> Chart,
 ) {
     response.widget_info(|| egui::WidgetInfo::labeled(Role::Image, true, title));
     let way = menu(ui, response, "", &WAYS, |ui| {
-        if let Some(enlarges) = &mut enlarges {
-            *enlarges |= ui.button("Larger view").clicked();
-        }
+        enlarges |= ui.button("Larger view").clicked();
         further(ui);
         ui.separator();
     });
@@ -116,7 +126,7 @@ pub(super) fn offer(
         Some(Saved::Numbers(format)) => {
             Some(Command::ExportSheet(Box::new(chart().sheet()), format))
         }
-        None => (enlarges == Some(true)).then(|| Command::Enlarge(Some(Box::new(chart())))),
+        None => enlarges.then(|| Command::Enlarge(Some(Box::new(chart())))),
     });
 }
 

@@ -1,6 +1,7 @@
 //! The frame of every chart: two axes with a quiet grid, as far as the user has zoomed in.
 
 use egui::{Align2, Pos2, Rect, Response, Sense, Stroke, Ui, pos2, vec2};
+use hms_results::plots::Shares;
 
 use super::zoom::Zoom;
 use crate::theme::{Colors, Size, regular};
@@ -265,9 +266,17 @@ impl Scatter {
     /// Where a point is drawn. One beyond an axis stands at its end, unless the user has zoomed in.
     pub fn position(&self, point: [f64; 2]) -> Pos2 {
         let beyond = if self.zoom.window.is_some() { 1e3 } else { 0.0 };
-        let [across, up] = [0, 1]
-            .map(|axis| self.axes[axis].share(point[axis]).clamp(-beyond, 1.0 + beyond) as f32);
-        self.plot.left_bottom() + self.plot.size() * vec2(across, -up)
+        self.place(self.shares(point).map(|share| share.clamp(-beyond, 1.0 + beyond)))
+    }
+
+    /// How far along both axes a point is, also beyond their ends.
+    pub fn shares(&self, point: [f64; 2]) -> Shares {
+        [0, 1].map(|axis| self.axes[axis].share(point[axis]))
+    }
+
+    /// The place that is so far along both axes.
+    pub fn place(&self, [across, up]: Shares) -> Pos2 {
+        self.plot.left_bottom() + self.plot.size() * vec2(across as f32, -up as f32)
     }
 }
 

@@ -29,6 +29,7 @@ mod recovery;
 mod replay;
 mod results;
 mod risks;
+mod saved;
 mod scenario_form;
 mod seeds;
 mod simulate;

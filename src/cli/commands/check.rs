@@ -104,7 +104,10 @@ fn check_against_traces(arguments: &Arguments) -> Result<(), Failure> {
     let plot = arguments.plot.clone().unwrap_or_else(usual);
     let is_its_format = |format: &Format| plot.extension().is_some_and(|end| end == format.name());
     let format = Format::ALL.into_iter().find(is_its_format).ok_or_else(|| {
-        Failure::Invalid(format!("--plot {}: the name must end in .png or .svg", quoted(&plot)))
+        Failure::Invalid(format!(
+            "--plot {}: the name must end in .pdf, .png or .svg",
+            quoted(&plot)
+        ))
     })?;
     interrupt::listen()?;
     let sampling = arguments.sampling.unwrap_or(1.0);

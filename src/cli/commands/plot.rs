@@ -8,7 +8,7 @@ use hms_inputs::ledger::Ledger;
 use hms_lab::campaign_charts::{Axes, ChartError, search_charts, sweep_charts_with};
 use hms_lab::folders::FolderKind;
 use hms_machine::format::counted;
-use hms_results::plots::{self, Format, Kind, Run, Tone, draw_chart};
+use hms_results::plots::{self, Appearance, Format, Kind, Run, SIDES_MM, Tone, draw_chart};
 
 use crate::failure::Failure;
 use crate::{folders, output};
@@ -21,10 +21,11 @@ Examples:
   hms plot results/quickstart-timeouts                  of a sweep: its objectives over its axes
   hms plot results/detectors --x suspicion_mean --y mistake_recurrence --log y
   hms plot results/quickstart-evolved                   of a search: convergence, curves and recovery
+  hms plot results/quickstart-evolved --format pdf --width 85 --title '' --rename 'your settings=default'
 
 The same results give the same bytes on every machine, unless a PNG needs one of its fonts for a name.";
 
-/// Plots incidents, goodput and latency as SVG or PNG.
+/// Plots incidents, goodput and latency as SVG, PNG or PDF.
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
@@ -37,13 +38,22 @@ pub(crate) struct Arguments {
     /// The format; default: that of the name after --out, or else svg.
     #[arg(long, value_enum)]
     format: Option<FormatName>,
-    /// The output: a file that ends in .svg or .png for one picture, otherwise a folder; default:
-    /// `plots` within DIR.
+    /// The output: a file that ends in .svg, .png or .pdf for one picture, otherwise a folder;
+    /// default: `plots` within DIR.
     #[arg(long, value_name = "PATH", value_hint = clap::ValueHint::AnyPath)]
     out: Option<PathBuf>,
     /// Dark on light, or light on dark.
     #[arg(long, value_enum, default_value_t = Theme::Light)]
     theme: Theme,
+    /// The title of each picture; an empty one leaves out the subtitle too.
+    #[arg(long, hide_short_help = true, value_name = "TEXT")]
+    title: Option<String>,
+    /// Replaces words in legends, subtitles and the titles of axes; can be repeated.
+    #[arg(long, hide_short_help = true, value_name = "OLD=NEW", value_parser = renaming)]
+    rename: Vec<(String, String)>,
+    /// Of a sweep or a search: the width in millimetres, such as 85 for one column; default: 150.
+    #[arg(long, hide_short_help = true, value_name = "MM", value_parser = width)]
+    width: Option<u32>,
     /// Of a sweep: the axis of its campaign, `case`, or the figure that goes across.
     #[arg(long, hide_short_help = true, value_name = "NAME")]
     x: Option<String>,
@@ -60,6 +70,35 @@ impl Arguments {
         let are_logarithmic = [AxisName::X, AxisName::Y].map(|axis| self.log.contains(&axis));
         Axes { across: self.x.clone(), up: self.y.clone(), are_logarithmic }
     }
+
+    fn appearance(&self) -> Appearance {
+        Appearance {
+            tone: match self.theme {
+                Theme::Light => Tone::Light,
+                Theme::Dark => Tone::Dark,
+            },
+            title: self.title.clone(),
+            renamed: self.rename.clone(),
+            width_mm: self.width,
+            height_mm: None,
+        }
+    }
+}
+
+/// The last `=` divides, since the names of a sweep's curves may have one.
+fn renaming(text: &str) -> Result<(String, String), &'static str> {
+    let (old, new) = text
+        .rsplit_once('=')
+        .filter(|(old, _)| !old.is_empty())
+        .ok_or("write the old and the new words as OLD=NEW")?;
+    Ok((old.to_owned(), new.to_owned()))
+}
+
+fn width(text: &str) -> Result<u32, String> {
+    let width = text.parse().ok().filter(|width| SIDES_MM.contains(width));
+    width.ok_or_else(|| {
+        format!("give whole millimetres from {} to {}", SIDES_MM.start(), SIDES_MM.end())
+    })
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, ValueEnum)]
@@ -86,8 +125,10 @@ enum KindName {
 enum FormatName {
     /// Scalable, text stays text
     Svg,
-    /// 1200 pixels wide
+    /// 1200 pixels wide, or with --width 16 per millimetre
     Png,
+    /// Scalable, with its fonts
+    Pdf,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -98,10 +139,6 @@ enum Theme {
 
 /// Draws the pictures.
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let tone = match arguments.theme {
-        Theme::Light => Tone::Light,
-        Theme::Dark => Tone::Dark,
-    };
     let results = folders::find(&arguments.folder)?;
     let folder_kind = FolderKind::of(&results);
     if folder_kind != FolderKind::Sweep && arguments.axes() != Axes::default() {
@@ -111,7 +148,13 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         )));
     }
     if folder_kind != FolderKind::Run {
-        return of_campaign(arguments, &results, folder_kind, tone);
+        return of_campaign(arguments, &results, folder_kind);
+    }
+    if arguments.width.is_some() {
+        return Err(Failure::Invalid(format!(
+            "--width is for a sweep or a search, and {} holds a run: leave it out",
+            results.display()
+        )));
     }
     let stored = hms_results::read(&results)?;
     let mut run = Run::read(&stored)?;
@@ -131,23 +174,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         run.add_control(&inputs.trial());
     }
 
-    let (places, format) =
-        places(arguments, &results, &kinds.iter().map(|kind| kind.name()).collect::<Vec<_>>())?;
-    for (kind, path) in kinds.iter().zip(places) {
-        write(arguments, kind.name(), &path, format, |format| {
-            plots::draw(*kind, format, tone, &run)
-        })?;
-    }
-    Ok(())
+    let names: Vec<&str> = kinds.iter().map(|kind| kind.name()).collect();
+    write_all(arguments, &results, &names, |position, format, appearance| {
+        plots::draw(kinds[position], format, appearance, &run)
+    })
 }
 
 /// Draws what a sweep or a search has found.
-fn of_campaign(
-    arguments: &Arguments,
-    folder: &Path,
-    kind: FolderKind,
-    tone: Tone,
-) -> Result<(), Failure> {
+fn of_campaign(arguments: &Arguments, folder: &Path, kind: FolderKind) -> Result<(), Failure> {
     if !matches!(arguments.kind, KindName::All) {
         return Err(Failure::Invalid(format!(
             "--kind names pictures of a run, and {} holds a sweep or a search: leave --kind out",
@@ -174,19 +208,49 @@ fn of_campaign(
             folder.display()
         )));
     }
-    let (places, format) = places(
-        arguments,
-        folder,
-        &charts.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(),
-    )?;
-    for ((name, chart), path) in charts.iter().zip(places) {
-        write(arguments, name, &path, format, |format| draw_chart(chart, format, tone))?;
+
+    let names: Vec<&str> = charts.iter().map(|(name, _)| name.as_str()).collect();
+    write_all(arguments, folder, &names, |position, format, appearance| {
+        draw_chart(&charts[position].1, format, appearance)
+    })?;
+    for (name, chart) in &charts {
         if !chart.remarks.is_empty() {
             output::message(&format!(
                 "warning: {name} has {} with fewer runs or a lower bound: see the marks",
                 counted(chart.remarks.len(), "point")
             ));
         }
+    }
+    Ok(())
+}
+
+/// Writes a picture for each name. `draw` gets its position among them.
+fn write_all(
+    arguments: &Arguments,
+    results: &Path,
+    names: &[&str],
+    draw: impl Fn(usize, Format, Appearance) -> Vec<u8>,
+) -> Result<(), Failure> {
+    let (places, format) = places(arguments, results, names)?;
+
+    // A misspelt word would leave the old one in a paper without a sign.
+    for (old, _) in &arguments.rename {
+        let renamed = vec![(old.clone(), format!("{old}?"))];
+        let [plain, marked] =
+            [Vec::new(), renamed].map(|renamed| Appearance { renamed, ..arguments.appearance() });
+        let svg =
+            |position, appearance: &Appearance| draw(position, Format::Svg, appearance.clone());
+        if (0..names.len()).all(|position| svg(position, &plain) == svg(position, &marked)) {
+            return Err(Failure::Invalid(format!(
+                "--rename: no legend, subtitle or title of an axis has `{old}`: write it as in the picture"
+            )));
+        }
+    }
+
+    for (position, (name, path)) in names.iter().zip(places).enumerate() {
+        write(arguments, name, &path, format, |format| {
+            draw(position, format, arguments.appearance())
+        })?;
     }
     Ok(())
 }
@@ -209,11 +273,13 @@ fn write(
     }
     output::hint(&format!("{name} is in {}", path.display()));
 
-    if format == Format::Png {
-        let letters = plots::unreadable_in_png(&String::from_utf8_lossy(&draw(Format::Svg)));
+    if format != Format::Svg {
+        let letters =
+            plots::unreadable_letters(&String::from_utf8_lossy(&draw(Format::Svg)), format);
         if !letters.is_empty() {
             output::message(&format!(
-                "warning: a PNG cannot show {letters:.12} here: with --format svg they stay text"
+                "warning: a {} cannot show {letters:.12} here: with --format svg they stay text",
+                format.name().to_uppercase()
             ));
         }
     }
@@ -230,6 +296,7 @@ fn places(
     let asked = arguments.format.map(|format| match format {
         FormatName::Svg => Format::Svg,
         FormatName::Png => Format::Png,
+        FormatName::Pdf => Format::Pdf,
     });
     if let (Some(out), Some(named)) = (&arguments.out, named) {
         if names.len() > 1 {

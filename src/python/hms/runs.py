@@ -20,7 +20,7 @@ class Picture:
         return self._svg
 
     def save(self, path: Location) -> None:
-        """Write it to a file whose name ends in .svg or .png."""
+        """Write it to a file whose name ends in .svg, .png or .pdf."""
         Path(path).write_bytes(self._run.plot(self._kind, Path(path).suffix[1:].lower()))
 
 

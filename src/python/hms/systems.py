@@ -39,7 +39,7 @@ class ModelCheck:
         return self._native.plot("svg").decode()
 
     def save(self, path: Location) -> None:
-        """Write the plot to a file whose name ends in .svg or .png."""
+        """Write the plot to a file whose name ends in .svg, .png or .pdf."""
         Path(path).write_bytes(self._native.plot(Path(path).suffix[1:].lower()))
 
 

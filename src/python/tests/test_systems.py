@@ -39,6 +39,8 @@ def test_a_check_finds_the_service_that_has_become_slower() -> None:
     assert check.verdict == "differs" and check.services["db"]["differs"] == ["p50", "p95"]
     check.save("check.png")
     assert Path("check.png").read_bytes()[1:4] == b"PNG"
+    check.save("check.pdf")
+    assert Path("check.pdf").read_bytes().startswith(b"%PDF-")
     with pytest.raises(hms.InputError, match="no such file"):
         hms.check(scenario, against=["missing.csv"])
 

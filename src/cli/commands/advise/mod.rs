@@ -120,7 +120,7 @@ struct ElectionArguments {
     /// Crashes that are simulated for each setting.
     #[arg(long, hide_short_help = true, value_name = "N", default_value_t = 400, value_parser = clap::value_parser!(u32).range(10..=1_000_000))]
     runs: u32,
-    /// Draws the curve into this file, which ends in .svg or .png.
+    /// Draws the curve into this file, which ends in .svg, .png or .pdf.
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     plot: Option<PathBuf>,
     /// Prints one JSON object instead of the table.
@@ -169,7 +169,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let picture = arguments.plot.as_deref().map(|path| match format_of(path) {
         Some(format) => Ok((path, format)),
         None => Err(Failure::Invalid(format!(
-            "--plot {}: name a file that ends in .svg or .png",
+            "--plot {}: name a file that ends in .svg, .png or .pdf",
             path.display()
         ))),
     });

@@ -7,6 +7,7 @@
 use hms_machine::format::{compact, typeset};
 
 use super::canvas::{Align, Canvas, Point, Writing};
+use super::marks::{Shares, is_visible};
 use super::style::Theme;
 
 /// How values become places.
@@ -38,6 +39,17 @@ impl Scale {
             Scale::Log { .. } if value <= 0.0 => 0.0,
             Scale::Log { low, high } => (value / low).log10() / (high / low).log10(),
         }
+    }
+
+    /// Whether a value lies between its ends.
+    pub(super) fn has(self, value: f64) -> bool {
+        is_visible(&[self.way(value)])
+    }
+
+    /// A scale for so many positions from 0, or for the part of them between some `ends`.
+    pub(super) fn of_positions(count: usize, ends: Option<[f64; 2]>) -> Scale {
+        let [low, high] = ends.unwrap_or([-0.5, count as f64 - 0.5]);
+        Scale::Linear { low, high }
     }
 
     /// About `count` round ticks on a linear scale.
@@ -185,6 +197,16 @@ pub(super) fn further_height(ticks: &[Tick], theme: &Theme) -> f64 {
     breaks.max().unwrap_or(0) as f64 * line_height(theme)
 }
 
+/// The title of an axis in the user's words, for a panel that begins at `left`.
+fn title_lines(title: &str, left: f64, theme: &Theme) -> Vec<String> {
+    theme.label().wrap(&theme.appearance.wording(title), theme.right() - left)
+}
+
+/// What that title needs beyond its first line.
+pub(super) fn further_title_height(title: &str, left: f64, theme: &Theme) -> f64 {
+    (title_lines(title, left, theme).len() - 1) as f64 * line_height(theme)
+}
+
 /// `10^power` seconds: `1 µs`, `100 ms`, `1000 s`.
 pub(super) fn seconds_label(power: i32) -> String {
     let (unit, shift) = match power {
@@ -254,9 +276,19 @@ impl Panel {
         (self.x(x), self.y(y))
     }
 
+    /// The place that is so far along both axes.
+    pub(super) fn place(&self, [across, up]: Shares) -> Point {
+        (self.left + (self.right - self.left) * across, self.bottom - (self.bottom - self.top) * up)
+    }
+
+    /// How far along both axes a point is, also beyond their ends.
+    pub(super) fn shares(&self, [x, y]: [f64; 2]) -> Shares {
+        [self.across.way(x), self.up.way(y)]
+    }
+
     /// Grid and labels of the vertical axis, and its title above the panel.
     pub(super) fn draw_up(&self, canvas: &mut Canvas, theme: &Theme, ticks: &[Tick], title: &str) {
-        for tick in ticks {
+        for tick in ticks.iter().filter(|tick| self.up.has(tick.value)) {
             let y = self.y(tick.value);
             let color = if tick.label.is_some() { theme.grid } else { theme.faint };
             canvas.line(vec![(self.left, y), (self.right, y)], 1.0, color);
@@ -264,7 +296,10 @@ impl Panel {
                 canvas.text((self.left - 8.0, y), label, theme.small().align(Align::Right));
             }
         }
-        canvas.text((self.left, self.top - 15.0 * theme.zoom), title, theme.label());
+        for (row, line) in title_lines(title, self.left, theme).into_iter().rev().enumerate() {
+            let y = self.top - 15.0 * theme.zoom - row as f64 * line_height(theme);
+            canvas.text((self.left, y), line, theme.label());
+        }
     }
 
     /// Grid of the horizontal axis; with labels and title below where it is the lowest panel.
@@ -275,7 +310,7 @@ impl Panel {
         ticks: &[Tick],
         title: Option<&str>,
     ) {
-        for tick in ticks {
+        for tick in ticks.iter().filter(|tick| self.across.has(tick.value)) {
             let x = self.x(tick.value);
             let color = if tick.label.is_some() { theme.grid } else { theme.faint };
             canvas.line(vec![(x, self.top), (x, self.bottom)], 1.0, color);
@@ -287,14 +322,11 @@ impl Panel {
             }
         }
         if let Some(title) = title {
-            canvas.text(
-                (
-                    (self.left + self.right) / 2.0,
-                    self.bottom + 36.0 * theme.zoom + further_height(ticks, theme),
-                ),
-                title,
-                theme.label().align(Align::Middle),
-            );
+            let top = self.bottom + 36.0 * theme.zoom + further_height(ticks, theme);
+            for (row, line) in title_lines(title, self.left, theme).into_iter().enumerate() {
+                let at = (self.left.midpoint(self.right), top + row as f64 * line_height(theme));
+                canvas.text(at, line, theme.label().align(Align::Middle));
+            }
         }
     }
 

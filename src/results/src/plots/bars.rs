@@ -58,8 +58,5 @@ pub fn draw_bars(chart: &Bars, format: Format, tone: Tone) -> Vec<u8> {
     panel.draw_frame(&mut canvas, &theme);
     let keys = chart.parts.iter().zip(COLORS).map(|(name, at)| (Key::Patch, color(at), *name));
     draw_legend(&mut canvas, &theme, RIGHT, 94.0, &Vec::from_iter(keys));
-    match format {
-        Format::Svg => canvas.svg(),
-        Format::Png => canvas.png(),
-    }
+    canvas.printed(format)
 }

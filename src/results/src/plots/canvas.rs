@@ -1,4 +1,4 @@
-//! A sheet of shapes in pixels, and its two printers: SVG and PNG.
+//! A sheet of shapes in pixels, and its printers for SVG and PNG.
 //!
 //! A picture is drawn once, as a list of shapes with fractional coordinates, and printed by the
 //! backends of plotters. These know whole pixels only, so SVG is printed ten times larger with the
@@ -11,6 +11,7 @@ use plotters::style::{
 };
 
 use super::fonts::{self, FAMILY, register_bundled as register_fonts};
+use super::{Format, pdf};
 
 /// SVG units per pixel: a tenth of a pixel is finer than a screen shows.
 const SVG_SCALE: u32 = 10;
@@ -118,7 +119,7 @@ impl Writing {
 pub(super) type Point = (f64, f64);
 
 #[derive(Clone, Debug, PartialEq)]
-enum Shape {
+pub(super) enum Shape {
     Rectangle { from: Point, to: Point, fill: Color },
     Line { points: Vec<Point>, width: f64, color: Color },
     Area { points: Vec<Point>, fill: Color },
@@ -190,26 +191,46 @@ impl Canvas {
     }
 
     /// The same picture, so many times as wide and high.
-    pub(super) fn scaled(mut self, factor: f64) -> Canvas {
-        let scale = |point: &mut Point| *point = (factor * point.0, factor * point.1);
+    pub(super) fn scaled(self, factor: f64) -> Canvas {
+        let [width, height] =
+            [self.width, self.height].map(|side| (factor * f64::from(side)).round() as u32);
+        Canvas { width, height, ..self.moved(|(x, y)| (factor * x, factor * y), factor) }
+    }
+
+    /// The same picture without its first rows of pixels.
+    pub(super) fn without_top(self, rows: u32) -> Canvas {
+        let height = self.height - rows;
+        Canvas { height, ..self.moved(|(x, y)| (x, (y - f64::from(rows)).max(0.0)), 1.0) }
+    }
+
+    /// The same shapes at other places, with lines, dots and texts that are `factor` times as large.
+    fn moved(mut self, place: impl Fn(Point) -> Point, factor: f64) -> Canvas {
+        let shift = |point: &mut Point| *point = place(*point);
         for shape in &mut self.shapes {
             match shape {
-                Shape::Rectangle { from, to, .. } => [from, to].into_iter().for_each(scale),
-                Shape::Area { points, .. } => points.iter_mut().for_each(scale),
+                Shape::Rectangle { from, to, .. } => [from, to].into_iter().for_each(shift),
+                Shape::Area { points, .. } => points.iter_mut().for_each(shift),
                 Shape::Line { points, width, .. } => {
-                    points.iter_mut().for_each(scale);
+                    points.iter_mut().for_each(shift);
                     *width *= factor;
                 }
                 Shape::Dot { center: at, radius: size, .. }
                 | Shape::Text { at, writing: Writing { size, .. }, .. } => {
-                    scale(at);
+                    shift(at);
                     *size *= factor;
                 }
             }
         }
-        let [width, height] =
-            [self.width, self.height].map(|side| (factor * f64::from(side)).round() as u32);
-        Canvas { width, height, ..self }
+        self
+    }
+
+    /// The bytes of its file.
+    pub(super) fn printed(&self, format: Format) -> Vec<u8> {
+        match format {
+            Format::Svg => self.svg(),
+            Format::Png => self.png(),
+            Format::Pdf => pdf::print(&self.shapes, [self.width, self.height]),
+        }
     }
 
     /// The picture as SVG.
@@ -230,7 +251,7 @@ impl Canvas {
     }
 
     /// The picture as PNG.
-    pub(super) fn png(&self) -> Vec<u8> {
+    fn png(&self) -> Vec<u8> {
         register_fonts();
         let (width, height) = (self.width * PNG_SCALE, self.height * PNG_SCALE);
         let mut pixels = vec![0; (width * height * 3) as usize];

@@ -199,7 +199,7 @@ impl Chart {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plots::{Format, Tone, draw_chart, draw_chart_sized};
+    use crate::plots::{Appearance, COLUMN_MM, Format, Tone, draw_chart};
 
     fn chart() -> Chart {
         let curve = |name: &str, dots| ChartCurve {
@@ -235,11 +235,65 @@ mod tests {
 
     #[test]
     fn a_chart_has_the_size_that_is_asked_for() {
-        for size in [[600, 400], [2_400, 1_000], [900, 900]] {
-            let png = draw_chart_sized(&chart(), Format::Png, Tone::Light, size);
+        for size in [[75, 60], [200, 70], [100, 100]] {
+            let [width_mm, height_mm] = size.map(Some);
+            let sized = Appearance { width_mm, height_mm, ..Appearance::default() };
+            let png = draw_chart(&chart(), Format::Png, sized);
             let side = |at: usize| u32::from_be_bytes(png[at..at + 4].try_into().unwrap());
-            assert_eq!([side(16), side(20)], size);
+            assert_eq!([side(16), side(20)], size.map(|side| 16 * side));
         }
+    }
+
+    fn in_a_column() -> Appearance {
+        Appearance { width_mm: Some(COLUMN_MM), ..Appearance::default() }
+    }
+
+    #[test]
+    fn a_pdf_for_a_column_is_85_mm_wide_with_texts_of_7_points_or_more() {
+        let pdf = draw_chart(&chart(), Format::Pdf, in_a_column());
+        let text = String::from_utf8_lossy(&pdf);
+        let number = |word: &str| word.parse::<f64>().unwrap();
+
+        let (_, page) = text.split_once("/MediaBox [0 0 ").unwrap();
+        let points = number(page.split(' ').next().unwrap());
+        assert!((points * 25.4 / 72.0 - 85.0).abs() < 0.01, "{points}");
+
+        let ending = |operator| text.lines().filter(move |line| line.ends_with(operator));
+        let scale = number(ending(" cm").next().unwrap().split(' ').next().unwrap());
+        let sizes = ending(" Tf").map(|line| scale * number(line.split(' ').nth(1).unwrap()));
+        let least = sizes.reduce(f64::min).unwrap();
+        assert!((7.0..8.0).contains(&least), "{least}");
+        assert_eq!(text.matches("/FontFile2").count(), 2);
+    }
+
+    #[test]
+    fn long_titles_are_wrapped_in_a_column_and_none_is_cut() {
+        let long = |word: &str| [word; 12].join(" ");
+        let [title, subtitle, across, up] = ["title", "subtitle", "across", "upwards"].map(long);
+        let chart = Chart { title, subtitle, across, up, ..chart() };
+        let svg = String::from_utf8(draw_chart(&chart, Format::Svg, in_a_column())).unwrap();
+
+        for word in ["title", "subtitle", "across", "upwards"] {
+            let counts = svg.lines().map(|line| line.split(' ').filter(|of| *of == word).count());
+            assert_eq!(counts.clone().sum::<usize>(), 12, "{word}");
+            assert!(counts.max() < Some(12), "{word}");
+        }
+    }
+
+    #[test]
+    fn a_chart_takes_another_title_and_other_names() {
+        let draw = |title: &str| {
+            let renamed = vec![("other".to_owned(), "Kubernetes".to_owned())];
+            let chosen = Appearance { title: Some(title.to_owned()), renamed, ..in_a_column() };
+            let chart = Chart { subtitle: "ten seeds".to_owned(), ..chart() };
+            String::from_utf8(draw_chart(&chart, Format::Svg, chosen)).unwrap()
+        };
+
+        let has = |svg: String| {
+            ["Answers", "Mine", "ten seeds", "other", "Kubernetes"].map(|text| svg.contains(text))
+        };
+        assert_eq!(has(draw("Mine")), [false, true, true, false, true]);
+        assert_eq!(has(draw("")), [false, false, false, false, true]);
     }
 
     #[test]

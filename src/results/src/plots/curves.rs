@@ -1,20 +1,27 @@
 //! Draws the curves of a [`Chart`], with axes and legend.
 
-use super::axes::{NamedTicks, Panel, Scale, further_height, line_height, numbered_log_ticks};
+use super::appearance::PIXELS_PER_MM;
+use super::axes::{
+    NamedTicks, Panel, Scale, further_height, further_title_height, line_height, numbered_log_ticks,
+};
 use super::canvas::{Align, Canvas, Color, Point};
 use super::chart::color;
+use super::marks::is_visible;
 use super::style::Theme;
-use super::{Chart, ChartCurve, CurveRole, MARGIN, RIGHT, WIDTH};
+use super::{CURVE_COLORS, Chart, ChartCurve, CurveRole, MARGIN, Marks};
 
-const TOP: f64 = 132.0;
-const BOTTOM: f64 = 610.0;
-/// The legend lies below the axes, in as many rows as it needs.
-const LEGEND_TOP: f64 = 722.0;
+/// The height of the axes, unless one is chosen: a share of the width, and at least this.
+const PANEL_SHARE: f64 = 478.0 / 1_200.0;
+const PANEL_USUAL: f64 = 320.0;
+/// The legend lies this far below the axes, in as many rows as it needs.
+const LEGEND_GAP: f64 = 112.0;
 const LEGEND_ROW: f64 = 36.0;
+/// The least distance of the numbers on the horizontal axis.
+const TICK_PITCH: f64 = 90.0;
 /// The width of a curve's sample in the legend.
 const SAMPLE: f64 = 44.0;
 /// The least height of the axes.
-const PANEL_MIN: f64 = 100.0;
+const PANEL_MIN: f64 = 200.0;
 const LINE: f64 = 3.0;
 const MARKER: f64 = 7.0;
 
@@ -29,8 +36,8 @@ const SHAPES: [&[Point]; 7] = [
     &[(-1.3, 0.0), (0.9, 1.2), (0.9, -1.2)],
 ];
 
-/// Without a `height`, the picture is as high as its legend needs.
-pub(super) fn draw(chart: &Chart, theme: &Theme, height: Option<f64>) -> Canvas {
+/// Draws from `top` down. Unless a height is chosen, the picture is as high as its legend needs.
+pub(super) fn draw(chart: &Chart, theme: &Theme, top: f64) -> Canvas {
     let (across, (low, high)) = chart.bounds();
     let (up, up_ticks) = if chart.is_logarithmic_up && low > 0.0 {
         (Scale::Log { low, high }, numbered_log_ticks(low, high))
@@ -39,23 +46,27 @@ pub(super) fn draw(chart: &Chart, theme: &Theme, height: Option<f64>) -> Canvas 
     };
     let labels = up_ticks.iter().flat_map(|tick| &tick.label);
     let left = MARGIN + 12.0 + labels.map(|label| theme.small().width(label)).fold(40.0, f64::max);
-    let right = RIGHT - 24.0;
+    let right = theme.right() - 24.0;
     let (across, NamedTicks { ticks, key }) = horizontal_axis(chart, across, right - left, theme);
 
-    let lay_out = |lower: f64| {
-        let key_top = LEGEND_TOP + lower + further_height(&ticks, theme);
+    let top = top + further_title_height(&chart.up, left, theme);
+    let foot = further_height(&ticks, theme) + further_title_height(&chart.across, left, theme);
+    let lay_out = |bottom: f64| {
+        let key_top = bottom + LEGEND_GAP + foot;
         let legend_top = key_top + key.len() as f64 * line_height(theme);
         let legend = legend_places(chart, (left, legend_top), theme);
         let height = legend.last().map_or(legend_top, |entry| entry.bottom(theme));
         (key_top, legend, height)
     };
-    let lower = height.map_or(0.0, |height| {
-        (height.round() - lay_out(0.0).2.floor()).max(TOP + PANEL_MIN - BOTTOM)
-    });
-    let (key_top, legend, height) = lay_out(lower);
-    let panel = Panel { left, right, top: TOP, bottom: BOTTOM + lower, across, up };
+    let width = theme.appearance.width();
+    let panel_height = match theme.appearance.height_mm {
+        Some(height) => (f64::from(PIXELS_PER_MM * height) - lay_out(top).2.floor()).max(PANEL_MIN),
+        None => (PANEL_SHARE * f64::from(width)).round().max(PANEL_USUAL),
+    };
+    let panel = Panel { left, right, top, bottom: top + panel_height, across, up };
+    let (key_top, legend, height) = lay_out(panel.bottom);
 
-    let mut canvas = Canvas::new(WIDTH, height as u32, theme.background);
+    let mut canvas = Canvas::new(width, height as u32, theme.background);
     for (row, line) in key.iter().enumerate() {
         canvas.text((left, key_top + row as f64 * line_height(theme)), line, theme.small());
     }
@@ -63,35 +74,36 @@ pub(super) fn draw(chart: &Chart, theme: &Theme, height: Option<f64>) -> Canvas 
     panel.draw_across(&mut canvas, theme, &ticks, Some(&chart.across));
     panel.draw_up(&mut canvas, theme, &up_ticks, &chart.up);
     for (from, until) in &chart.bands {
-        let from = panel.x(*from);
-        canvas.rectangle((from, TOP), (panel.x(*until).max(from + 1.0), panel.bottom), theme.shade);
-    }
-    for (curve, style) in chart.curves.iter().zip(chart.color_places()) {
-        draw_intervals(&mut canvas, &panel, curve, color(style));
-    }
-    panel.draw_frame(&mut canvas, theme);
-    let is_shown = |[x, y]: &&[f64; 2]| {
-        chart.window.is_none()
-            || [across.way(*x), up.way(*y)].iter().all(|way| (0.0..=1.0).contains(way))
-    };
-    let styled = || chart.curves.iter().zip(chart.color_places());
-    for (curve, style) in styled() {
-        for part in curve.points.split(|point| !point.iter().all(|value| value.is_finite())) {
-            if chart.window.is_some() {
-                let pieces = part.windows(2).filter_map(|ends| within(&panel, ends[0], ends[1]));
-                pieces.for_each(|piece| draw_line(&mut canvas, curve, style, &piece));
-            } else {
-                let points = Vec::from_iter(part.iter().map(|[x, y]| panel.point(*x, *y)));
-                draw_line(&mut canvas, curve, style, &points);
-            }
-            for [x, y] in part.iter().filter(is_shown) {
-                draw_marker(&mut canvas, curve, style, panel.point(*x, *y));
-            }
+        if across.way(*from) <= 1.0 && across.way(*until) >= 0.0 {
+            let [from, until] = [*from, *until].map(|end| panel.x(end));
+            canvas.rectangle((from, top), (until.max(from + 1.0), panel.bottom), theme.shade);
         }
     }
+
+    let styled = || chart.curves.iter().zip(chart.color_places());
+    let marks: Vec<Marks> =
+        chart.curves.iter().map(|curve| curve.marks(&|point| panel.shares(point))).collect();
+    for ((curve, style), marks) in styled().zip(&marks) {
+        draw_intervals(&mut canvas, &panel, curve, marks, color(style));
+    }
+    panel.draw_frame(&mut canvas, theme);
+    for ((curve, style), marks) in styled().zip(&marks) {
+        for line in &marks.lines {
+            let points: Vec<Point> = line.iter().map(|shares| panel.place(*shares)).collect();
+            draw_line(&mut canvas, curve, style, &points);
+        }
+        for dot in &marks.dots {
+            draw_marker(&mut canvas, curve, style, panel.place(*dot));
+        }
+    }
+
     for ((curve, style), Entry { at: (x, y), lines }) in styled().zip(legend) {
-        draw_line(&mut canvas, curve, style, &[(x, y), (x + SAMPLE, y)]);
-        draw_marker(&mut canvas, curve, style, (x + SAMPLE / 2.0, y));
+        if !curve.dots {
+            draw_line(&mut canvas, curve, style, &[(x, y), (x + SAMPLE, y)]);
+        }
+        if curve.dots || curve.marked {
+            draw_marker(&mut canvas, curve, style, (x + SAMPLE / 2.0, y));
+        }
         for (row, line) in lines.iter().enumerate() {
             canvas.text(
                 (x + SAMPLE + 10.0, y + row as f64 * line_height(theme)),
@@ -103,7 +115,7 @@ pub(super) fn draw(chart: &Chart, theme: &Theme, height: Option<f64>) -> Canvas 
 
     // The top left and bottom right corners of the remarks so far.
     let mut taken: Vec<[Point; 2]> = Vec::new();
-    for ([x, y], remark) in chart.remarks.iter().filter(|(at, _)| is_shown(&at)) {
+    for ([x, y], remark) in chart.remarks.iter().filter(|(at, _)| is_visible(&panel.shares(*at))) {
         let (x, y) = panel.point(*x, *y);
         let (aside, align, room) = if x > (left + right) / 2.0 {
             (-12.0, Align::Right, x - left)
@@ -116,7 +128,7 @@ pub(super) fn draw(chart: &Chart, theme: &Theme, height: Option<f64>) -> Canvas 
         let height = lines.len() as f64 * line_height(theme);
 
         // A remark that would cover another goes below it, since curves fall from the top.
-        let mut base = y - 16.0;
+        let mut base = (y - 16.0).max(top + height - line_height(theme) - 16.0);
         while let Some([_, end]) = taken.iter().find(|[start, end]| {
             from < end.0 && start.0 < from + width && base - height < end.1 && start.1 < base
         }) {
@@ -134,26 +146,6 @@ pub(super) fn draw(chart: &Chart, theme: &Theme, height: Option<f64>) -> Canvas 
     canvas
 }
 
-/// The part of a straight line that lies within the axes (Liang and Barsky 1984).
-fn within(panel: &Panel, from: [f64; 2], to: [f64; 2]) -> Option<[Point; 2]> {
-    let [from, to] = [from, to].map(|[x, y]| [panel.across.way(x), panel.up.way(y)]);
-    let (mut first, mut last) = (0.0_f64, 1.0_f64);
-    for (from, to) in from.into_iter().zip(to) {
-        if from == to {
-            (0.0..=1.0).contains(&from).then_some(())?;
-        } else {
-            let [low, high] = [0.0, 1.0].map(|edge| (edge - from) / (to - from));
-            (first, last) = (first.max(low.min(high)), last.min(low.max(high)));
-        }
-    }
-
-    let at = |share: f64| {
-        let [x, y] = [0, 1].map(|axis| from[axis] + share * (to[axis] - from[axis]));
-        (panel.left + x * (panel.right - panel.left), panel.bottom - y * (panel.bottom - panel.top))
-    };
-    (first < last).then(|| [at(first), at(last)])
-}
-
 fn horizontal_axis(
     chart: &Chart,
     (low, high): (f64, f64),
@@ -161,14 +153,15 @@ fn horizontal_axis(
     theme: &Theme,
 ) -> (Scale, NamedTicks) {
     if !chart.ticks.is_empty() {
-        let scale = Scale::Linear { low: -0.5, high: chart.ticks.len() as f64 - 0.5 };
+        let scale = Scale::of_positions(chart.ticks.len(), chart.window.map(|[ends, _]| ends));
         return (scale, NamedTicks::new(&chart.ticks, width, theme.small()));
     }
 
     let (scale, ticks) = if chart.is_logarithmic && low > 0.0 {
         (Scale::Log { low, high }, numbered_log_ticks(low, high))
     } else {
-        (Scale::Linear { low, high }, Scale::Linear { low, high }.ticks(10))
+        let scale = Scale::Linear { low, high };
+        (scale, scale.ticks(((width / TICK_PITCH) as usize).clamp(2, 10)))
     };
     (scale, NamedTicks { ticks, key: Vec::new() })
 }
@@ -190,46 +183,40 @@ fn legend_places(chart: &Chart, (left, top): Point, theme: &Theme) -> Vec<Entry>
     let mut entries: Vec<Entry> = Vec::new();
     let (mut x, mut y) = (left, top);
     for curve in &chart.curves {
-        let width = SAMPLE + 10.0 + theme.small().width(&curve.name);
-        if let Some(last) = entries.last().filter(|_| x + width > RIGHT) {
+        let name = theme.appearance.wording(&curve.name);
+        let width = SAMPLE + 10.0 + theme.small().width(&name);
+        if let Some(last) = entries.last().filter(|_| x + width > theme.right()) {
             (x, y) = (left, last.bottom(theme));
         }
-        let lines = theme.small().wrap(&curve.name, RIGHT - left - SAMPLE - 10.0);
+        let lines = theme.small().wrap(&name, theme.right() - left - SAMPLE - 10.0);
         entries.push(Entry { at: (x, y), lines });
         x += width + 36.0;
     }
     entries
 }
 
-/// Bars through dots, or a band around a line. A gap in the line is one in the band.
-fn draw_intervals(canvas: &mut Canvas, panel: &Panel, curve: &ChartCurve, color: Color) {
-    for ([_, y], ends) in curve.points.iter().zip(&curve.interval_across) {
-        if y.is_finite() && ends.iter().all(|end| end.is_finite()) {
-            canvas.line(ends.map(|end| panel.point(end, *y)).to_vec(), LINE, color.thin(0.4));
-        }
+/// Bars through dots, or a band around a line.
+fn draw_intervals(
+    canvas: &mut Canvas,
+    panel: &Panel,
+    curve: &ChartCurve,
+    marks: &Marks,
+    color: Color,
+) {
+    let of_bars = if curve.interval_across.is_empty() { color } else { color.thin(0.4) };
+    for bar in &marks.bars {
+        canvas.line(bar.iter().map(|end| panel.place(*end)).collect(), LINE, of_bars);
     }
-
-    let all = Vec::from_iter(curve.points.iter().zip(&curve.interval));
-    for part in
-        all.split(|([x, _], ends)| !(x.is_finite() && ends.iter().all(|end| end.is_finite())))
-    {
-        let bars = part.iter().map(|([x, _], ends)| ends.map(|end| panel.point(*x, end)));
-        if !curve.interval_across.is_empty() {
-            bars.for_each(|bar| canvas.line(bar.to_vec(), LINE, color.thin(0.4)));
-        } else if curve.dots || part.len() == 1 {
-            bars.for_each(|bar| canvas.line(bar.to_vec(), LINE, color));
-        } else {
-            let outline = bars.clone().map(|[low, _]| low).chain(bars.rev().map(|[_, high]| high));
-            canvas.area(outline.collect(), color.thin(0.15));
-        }
+    for band in &marks.bands {
+        let lower = band.iter().map(|[x, low, _]| panel.place([*x, *low]));
+        let upper = band.iter().rev().map(|[x, _, high]| panel.place([*x, *high]));
+        canvas.area(lower.chain(upper).collect(), color.thin(0.15));
     }
 }
 
 fn draw_line(canvas: &mut Canvas, curve: &ChartCurve, style: usize, points: &[Point]) {
-    if curve.dots {
-        return;
-    }
-    if curve.role.is_dashed() {
+    // Curves beyond the number of colours are dashed, so that no two look the same.
+    if curve.role.is_dashed() || style >= CURVE_COLORS.len() {
         points.windows(2).for_each(|pair| canvas.dashes(pair[0], pair[1], 9.0, LINE, color(style)));
     } else {
         canvas.line(points.to_vec(), LINE, color(style));
@@ -241,7 +228,7 @@ fn draw_marker(canvas: &mut Canvas, curve: &ChartCurve, style: usize, (x, y): Po
     if curve.marked && !outline.is_empty() {
         let corners = outline.iter().map(|(right, down)| (x + MARKER * right, y + MARKER * down));
         canvas.area(corners.collect(), color(style));
-    } else if curve.marked || curve.dots {
+    } else {
         let is_one_of_many = !curve.marked && curve.role == CurveRole::Data;
         canvas.dot((x, y), if is_one_of_many { 5.0 } else { MARKER }, color(style));
     }

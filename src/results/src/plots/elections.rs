@@ -131,10 +131,7 @@ pub fn draw_elections(curve: &ElectionCurve, format: Format, tone: Tone) -> Vec<
     legend.extend(curve.best.map(|_| (Key::Dot, HEALED, "recommended")));
     legend.extend((!curve.others.is_empty()).then_some((Key::Triangle, FAILED, "other settings")));
     draw_legend(&mut canvas, &theme, RIGHT, 94.0, &legend);
-    match format {
-        Format::Svg => canvas.svg(),
-        Format::Png => canvas.png(),
-    }
+    canvas.printed(format)
 }
 
 /// A power of ten without trailing zeros.

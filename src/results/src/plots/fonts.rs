@@ -1,6 +1,7 @@
 //! The fonts of pictures: a bundled one, and those of the machine for the letters that it lacks.
 //!
-//! The layout never depends on the machine, and nor does an SVG. Only a PNG with such letters does.
+//! The layout never depends on the machine, and nor does an SVG or a PDF. Only a PNG with such
+//! letters does.
 
 use std::collections::BTreeMap;
 use std::sync::{LazyLock, Mutex, Once, PoisonError};
@@ -8,11 +9,13 @@ use std::sync::{LazyLock, Mutex, Once, PoisonError};
 use plotters::style::{FontStyle, register_font};
 use ttf_parser::Face;
 
+use super::Format;
+
 /// First the bundled font, then those of the same widths or next to it, for readers of SVG without
 /// it.
 pub(super) const FAMILY: &str = "DejaVu Sans, Verdana, sans-serif";
-static REGULAR: &[u8] = include_bytes!("../../fonts/DejaVuSans.ttf");
-static BOLD: &[u8] = include_bytes!("../../fonts/DejaVuSans-Bold.ttf");
+pub(super) static REGULAR: &[u8] = include_bytes!("../../fonts/DejaVuSans.ttf");
+pub(super) static BOLD: &[u8] = include_bytes!("../../fonts/DejaVuSans-Bold.ttf");
 
 /// Makes the bundled font known to plotters.
 pub(super) fn register_bundled() {
@@ -101,13 +104,19 @@ pub(super) fn family_of(letter: char) -> Option<&'static str> {
     found
 }
 
-/// The letters of a text that a PNG cannot show on this machine, each once: those without a font, and
+/// The letters of a text that a format cannot show on this machine, each once: those without a font, and
 /// those of scripts that join their letters or run from right to left.
-pub fn unreadable_in_png(text: &str) -> String {
+pub fn unreadable_letters(text: &str, format: Format) -> String {
     let needs_shaping = |letter| matches!(letter, '\u{590}'..='\u{109f}' | '\u{1780}'..='\u{18af}' | '\u{fb1d}'..='\u{fdff}' | '\u{fe70}'..='\u{feff}');
+    let is_unreadable = |letter| match format {
+        Format::Svg => false,
+        Format::Png => needs_shaping(letter) || family_of(letter).is_none(),
+        Format::Pdf => !is_bundled(letter),
+    };
+
     let mut letters = String::new();
     for letter in text.chars().filter(|letter| !letter.is_ascii() && *letter != '\u{fffd}') {
-        if !letters.contains(letter) && (needs_shaping(letter) || family_of(letter).is_none()) {
+        if !letters.contains(letter) && is_unreadable(letter) {
             letters.push(letter);
         }
     }

@@ -1,10 +1,11 @@
 //! Charts of a run: what failed and recovered when, what clients saw meanwhile, and how long they
 //! waited.
 //!
-//! Each chart is drawn from the tables of a results folder alone, as SVG or PNG, in light or dark
-//! tones, with a font of its own: the same tables give the same bytes on every machine. The colours
-//! can be told apart with every kind of colour vision.
+//! Each chart is drawn from the tables of a results folder alone, as SVG, PNG or PDF, in light or
+//! dark tones, with a font of its own: the same tables give the same bytes on every machine. The
+//! colours can be told apart with every kind of colour vision.
 
+mod appearance;
 mod axes;
 mod bars;
 mod canvas;
@@ -13,10 +14,13 @@ mod curves;
 mod elections;
 mod fonts;
 mod goodput;
+mod heading;
 mod heat_map;
 mod latency;
 mod learning;
+mod marks;
 mod model_check;
+mod pdf;
 mod run;
 pub mod search;
 mod sheets;
@@ -28,12 +32,14 @@ mod tests;
 
 use hms_machine::listed;
 
+pub use appearance::{Appearance, COLUMN_MM, SIDES_MM};
 pub use bars::{Bars, draw_bars};
 pub use canvas::encode as encode_png;
 pub use chart::{BASELINE_COLOR, CURVE_COLORS, Chart, ChartCurve, CurveRole, HeatMap, YOURS};
 pub use elections::{ElectionCurve, ElectionPoint, draw_elections};
-pub use fonts::unreadable_in_png;
+pub use fonts::unreadable_letters;
 pub use learning::LearningCurve;
+pub use marks::{Marks, Shares};
 pub use model_check::{ModelRow, ModelSide, draw_model_check};
 pub use run::{Change, Curve, Fault, Interval, Run};
 
@@ -59,8 +65,10 @@ listed! {
     pub enum Format {
         /// Scalable; text stays text.
         Svg = "svg",
-        /// 1,200 pixels wide.
+        /// 1,200 pixels wide, or with a chosen width 16 pixels per millimetre.
         Png = "png",
+        /// Scalable, with its fonts; 150 mm wide unless a width is chosen.
+        Pdf = "pdf",
     }
 }
 
@@ -82,56 +90,47 @@ impl Kind {
 }
 
 /// Draws a chart of `run`; returns the bytes of the file.
-pub fn draw(kind: Kind, format: Format, tone: Tone, run: &Run) -> Vec<u8> {
-    let theme = style::Theme::of(tone);
+pub fn draw(kind: Kind, format: Format, appearance: impl Into<Appearance>, run: &Run) -> Vec<u8> {
+    let theme = style::Theme::of(appearance);
     let canvas = match kind {
         Kind::Timeline => timeline::draw(run, &theme),
         Kind::Goodput => goodput::draw(run, &theme),
         Kind::Latency => latency::draw(run, &theme),
         Kind::Learning => learning::draw(run, &theme),
     };
-    print(&canvas, format)
+    let has_heading = theme.appearance.title.as_deref() != Some("");
+    if has_heading { canvas } else { canvas.without_top(HEADING_HEIGHT) }.printed(format)
 }
 
 /// Draws a chart; returns the bytes of the file.
-pub fn draw_chart(chart: &Chart, format: Format, tone: Tone) -> Vec<u8> {
-    print(&canvas_of(chart, tone, None), format)
-}
-
-/// The same with a width and height in pixels. Texts grow with the width. A heat map keeps its
-/// proportions, and so does a chart that would have no room for its curves.
-pub fn draw_chart_sized(chart: &Chart, format: Format, tone: Tone, size: [u32; 2]) -> Vec<u8> {
-    let factor = f64::from(size[0]) / f64::from(WIDTH);
-    print(&canvas_of(chart, tone, Some(f64::from(size[1]) / factor)).scaled(factor), format)
-}
-
-fn canvas_of(chart: &Chart, tone: Tone, height: Option<f64>) -> canvas::Canvas {
-    let theme = style::Theme::of(tone);
+pub fn draw_chart(chart: &Chart, format: Format, appearance: impl Into<Appearance>) -> Vec<u8> {
+    let theme = style::Theme::of(appearance).for_print();
+    let heading = heading::Heading::of(chart, &theme);
     let mut canvas = match &chart.map {
-        Some(map) => heat_map::draw(chart, map, &theme.for_print()),
-        None => curves::draw(chart, &theme.for_print(), height),
+        Some(map) => heat_map::draw(chart, map, &theme, heading.axes_top),
+        None => curves::draw(chart, &theme, heading.axes_top),
     };
-    draw_heading(&mut canvas, &theme, &chart.title, &chart.subtitle);
-    canvas
+    heading.draw(&mut canvas);
+
+    // Publishers ask for more than 300 pixels per inch.
+    let is_for_paper = format == Format::Png && theme.appearance.width_mm.is_some();
+    if is_for_paper { canvas.scaled(2.0) } else { canvas }.printed(format)
 }
 
-fn print(canvas: &canvas::Canvas, format: Format) -> Vec<u8> {
-    match format {
-        Format::Svg => canvas.svg(),
-        Format::Png => canvas.png(),
-    }
-}
-
-/// Width of every picture, pixels.
+/// Width of a picture in pixels, unless one is chosen.
 const WIDTH: u32 = 1_200;
 /// Space at the right.
 const RIGHT: f64 = WIDTH as f64 - 28.0;
 /// Space at the left of everything.
 const MARGIN: f64 = 24.0;
 
-/// Title and subtitle.
+/// What title and subtitle take of a run's picture.
+const HEADING_HEIGHT: u32 = 60;
+
+/// Title and subtitle, in one line each.
 fn draw_heading(canvas: &mut canvas::Canvas, theme: &style::Theme, title: &str, subtitle: &str) {
     let room = RIGHT - MARGIN;
+    let [title, subtitle] = &theme.appearance.heading(title, subtitle);
     canvas.text((MARGIN, 30.0), theme.title().fit(title, room), theme.title());
     canvas.text((MARGIN, 58.0), theme.label().fit(subtitle, room), theme.label());
 }
@@ -157,10 +156,12 @@ fn draw_legend(
 ) {
     const MARK: f64 = 22.0;
     let writing = theme.small();
+    let labels: Vec<String> =
+        entries.iter().map(|(.., label)| theme.appearance.wording(label)).collect();
     let widths: Vec<f64> =
-        entries.iter().map(|(_, _, label)| MARK + 6.0 + writing.width(label) + 18.0).collect();
+        labels.iter().map(|label| MARK + 6.0 + writing.width(label) + 18.0).collect();
     let mut x = right + 18.0 - widths.iter().sum::<f64>();
-    for ((key, color, label), width) in entries.iter().zip(widths) {
+    for (((key, color, _), label), width) in entries.iter().zip(labels).zip(widths) {
         let middle = x + MARK / 2.0;
         match key {
             Key::Patch => canvas.rectangle((x, y - 6.0), (x + MARK, y + 6.0), *color),
@@ -170,7 +171,7 @@ fn draw_legend(
             Key::Triangle => draw_triangle(canvas, (middle, y), 6.5, *color),
             Key::Stroke => canvas.line(vec![(middle, y - 8.0), (middle, y + 8.0)], 2.0, *color),
         }
-        canvas.text((x + MARK + 6.0, y), *label, writing);
+        canvas.text((x + MARK + 6.0, y), label, writing);
         x += width;
     }
 }

@@ -95,10 +95,7 @@ pub fn draw_model_check(
         (Key::Stroke, theme.axis, "p99"),
     ];
     draw_legend(&mut canvas, &theme, RIGHT, 94.0, &legend);
-    match format {
-        Format::Svg => canvas.svg(),
-        Format::Png => canvas.png(),
-    }
+    canvas.printed(format)
 }
 
 fn draw_latencies(

@@ -1,8 +1,8 @@
 //! Colours and sizes. The colours of data are those of Okabe and Ito (2008), which can be told
 //! apart with every kind of colour vision.
 
-use super::Tone;
 use super::canvas::{Color, Writing};
+use super::{Appearance, RIGHT, Tone, WIDTH};
 
 /// Successful requests.
 pub(super) const SUCCEEDED: Color = Color(0, 114, 178, 1.0);
@@ -17,8 +17,8 @@ pub(super) const UNSERVED: Color = Color(204, 121, 167, 1.0);
 /// One colour per load.
 pub(super) const LOADS: [Color; 4] = [SUCCEEDED, UNSERVED, HEALED, NOTICED];
 
-/// Colours of everything but data.
-#[derive(Clone, Copy, Debug)]
+/// Colours of everything but data, and what the user has chosen.
+#[derive(Clone, Debug)]
 pub(super) struct Theme {
     pub(super) background: Color,
     pub(super) strong: Color,
@@ -34,11 +34,13 @@ pub(super) struct Theme {
     pub(super) warmup: Color,
     /// The factor of the size of labels.
     pub(super) zoom: f64,
+    pub(super) appearance: Appearance,
 }
 
 impl Theme {
-    pub(super) fn of(tone: Tone) -> Theme {
-        match tone {
+    pub(super) fn of(appearance: impl Into<Appearance>) -> Theme {
+        let appearance = appearance.into();
+        match appearance.tone {
             Tone::Light => Theme {
                 background: Color(255, 255, 255, 1.0),
                 strong: Color(24, 28, 34, 1.0),
@@ -50,6 +52,7 @@ impl Theme {
                 shade: FAILED.thin(0.13),
                 warmup: Color(120, 128, 140, 0.16),
                 zoom: 1.0,
+                appearance,
             },
             Tone::Dark => Theme {
                 background: Color(18, 21, 26, 1.0),
@@ -62,13 +65,19 @@ impl Theme {
                 shade: FAILED.thin(0.22),
                 warmup: Color(150, 158, 170, 0.2),
                 zoom: 1.0,
+                appearance,
             },
         }
     }
 
-    /// With labels that can still be read when a paper prints the picture 12 cm wide.
+    /// With labels that can still be read when a paper prints the picture at its size.
     pub(super) fn for_print(self) -> Theme {
         Theme { zoom: 1.7, text: self.strong, ..self }
+    }
+
+    /// Where a chart of the chosen width ends.
+    pub(super) fn right(&self) -> f64 {
+        RIGHT - f64::from(WIDTH) + f64::from(self.appearance.width())
     }
 
     pub(super) fn title(&self) -> Writing {
