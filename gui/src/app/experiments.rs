@@ -17,7 +17,7 @@ use crate::view::experiment::{
 };
 use crate::view::page::{Page, Tab};
 use crate::view::recent::{Recent, remember};
-use crate::worker::{IfLong, News, experiment};
+use crate::worker::{IfLong, News, estimate, experiment};
 
 const RUNNING: &str = "An experiment is running: wait for it, or stop it.";
 /// The folder, among the results, of the campaigns that the form has run.
@@ -41,6 +41,7 @@ impl App {
                     if let Compared::Stacks(known) = design.compared { known } else { Vec::new() };
                 sources.extend(files.iter().map(|file| file.display().to_string()));
                 design.compared = Compared::Stacks(sources);
+                design.sample = None;
                 self.act_on_experiment(ExperimentAction::Design(design));
             }
             ExperimentAction::Measure(objectives) => {
@@ -143,6 +144,9 @@ impl App {
         state.opened = Some(path.to_owned());
         state.outline = Outline::read(path);
         state.campaign = path.is_file().then(|| path.to_owned());
+        if let Some(file) = state.campaign.clone() {
+            self.workers.start(move |desk| estimate(desk, &file));
+        }
         self.go(Page::Experiments);
     }
 
@@ -150,6 +154,10 @@ impl App {
         let state = &mut self.view.experiments;
         match news {
             News::Long(work, seconds) => state.waiting = Some((work, seconds)),
+            News::Cost(file, runs, seconds) if state.opened.as_ref() == Some(&file) => {
+                state.cost = Some((runs, seconds));
+            }
+            News::Cost(..) => {}
             News::Began(file) => {
                 state.campaign = Some(file);
                 state.shown = None;
@@ -158,8 +166,10 @@ impl App {
             News::Invalid(InputError::Wrong { problems, .. })
                 if state.opened.is_none() && !problems.is_empty() =>
             {
+                let is_sample = state.design.as_ref().is_some_and(|design| design.sample.is_some());
                 self.view.show_error(format!(
-                    "Check Vary and Compare: {}.",
+                    "Check {}: {}.",
+                    if is_sample { "the ranges" } else { "Vary and Compare" },
                     crate::view::draft::describe(&problems[0])
                 ));
             }

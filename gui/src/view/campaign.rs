@@ -5,6 +5,7 @@ use std::path::Path;
 
 use hms_inputs::text_files::read_text;
 use hms_lab::campaign_charts::titles;
+use hms_machine::format::compact;
 use hms_search::Objective;
 use hms_study::campaign::Layout;
 use toml_edit::{DocumentMut, Item, Value};
@@ -29,12 +30,13 @@ impl Outline {
         let text = read_text(path).unwrap_or_default();
         let file: DocumentMut = text.parse().unwrap_or_default();
         let top = |key: &str| file.get(key).map(values).unwrap_or_default();
-        let of_search = |key: &str| {
-            file.get("search").and_then(|search| search.get(key)).map(values).unwrap_or_default()
+        let within = |table: &str, key: &str| {
+            file.get(table).and_then(|table| table.get(key)).map(values).unwrap_or_default()
         };
+        let of_search = |key: &str| within("search", key);
 
         let mut parts = vec![
-            ("Scenarios".to_owned(), top("scenarios")),
+            ("Scenarios".to_owned(), [top("scenario"), top("scenarios")].concat()),
             ("Compares".to_owned(), [top("case"), of_search("algorithms")].concat()),
         ];
         let axes = file.get("axes").and_then(Item::as_table_like);
@@ -48,6 +50,7 @@ impl Outline {
             ("May change".to_owned(), top("genes")),
             ("Algorithm".to_owned(), of_search("algorithm")),
             ("Trials".to_owned(), of_search("trials")),
+            ("Points".to_owned(), within("sample", "points")),
             ("Seeds".to_owned(), top("replicates")),
         ]);
         parts.retain(|(_, items)| !items.is_empty());
@@ -63,6 +66,15 @@ impl Outline {
     /// Adds what the folder of a sweep tells of its campaign.
     pub fn add_layout(&mut self, layout: &Layout) {
         for factor in &layout.factors {
+            if let Some((numbers, unit)) =
+                factor.numbers.as_ref().filter(|_| layout.design.is_some())
+            {
+                let [low, high] =
+                    [f64::min, f64::max].map(|end| numbers.iter().copied().fold(f64::NAN, end));
+                let range = format!("{} to {} {unit}", compact(low), compact(high));
+                self.parts.push((titles::of_path(&factor.path), range.trim_end().to_owned()));
+                continue;
+            }
             let mut seen = BTreeSet::new();
             let labels = factor.labels.iter().filter(|label| seen.insert(*label));
             let labels: Vec<String> = labels.cloned().collect();
@@ -72,12 +84,17 @@ impl Outline {
     }
 }
 
-/// A value or a list as texts. A table stands for its name.
+/// A value or a list as texts. A table stands for its name, unless it is a range.
 fn values(item: &Item) -> Vec<String> {
     let text = |value: &Value| {
         let name = value.as_inline_table().and_then(|table| table.get("name")).unwrap_or(value);
         name.as_str().map_or_else(|| name.clone().decorated("", "").to_string(), str::to_owned)
     };
+
+    if let Some((low, high)) = item.get("low").zip(item.get("high")) {
+        let scale = item.get("scale").map(values).unwrap_or_default();
+        return [vec![[values(low), values(high)].concat().join(" to ")], scale].concat();
+    }
 
     match item {
         Item::Value(Value::Array(list)) => list.iter().map(text).collect(),

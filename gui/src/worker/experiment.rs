@@ -34,6 +34,8 @@ pub enum IfLong {
 pub enum News {
     /// It has not begun because it would take long: the work, and the estimate in seconds.
     Long(Work, f64),
+    /// The campaign in this file has so many runs, which would take about these seconds.
+    Cost(PathBuf, usize, f64),
     /// Its campaign has a mistake.
     Invalid(InputError),
     /// The campaign in this file begins.
@@ -66,6 +68,37 @@ fn results(folder: &Path) -> Result<Arc<Snapshot>, Box<dyn Error>> {
     Ok(Arc::new(Snapshot::read(folder)?))
 }
 
+/// Reports what the campaign in a file would cost, or its mistake.
+pub fn estimate(desk: &Desk, file: &Path) {
+    match campaign::load(file) {
+        // Run explains a campaign that is too large to be timed.
+        Ok(campaign) if check_size(&campaign).is_err() => {}
+        Ok(campaign) => {
+            let runs = campaign.run_count();
+            tell(desk, News::Cost(file.to_owned(), runs, seconds_of(&campaign, runs)));
+        }
+        Err(mistake) => desk.show_error(mistake.to_string()),
+    }
+}
+
+fn check_size(campaign: &Campaign) -> Result<(), Box<dyn Error>> {
+    let all = campaign.configurations.iter().map(campaign::Configuration::inputs);
+    hms_lab::cost::check(all, campaign.run_count(), 0)?;
+    Ok(())
+}
+
+/// The time of some runs of a campaign on all cores, by its least, median and greatest configuration.
+fn seconds_of(campaign: &Campaign, runs: usize) -> f64 {
+    let mut all: Vec<&Inputs> =
+        campaign.configurations.iter().map(campaign::Configuration::inputs).collect();
+    all.sort_by_cached_key(|inputs| hms_inputs::cost::estimate(inputs).events as u64);
+
+    let samples = [all[0], all[all.len() / 2], all[all.len() - 1]];
+    let each = average(samples.iter().map(|inputs| Size::Whole.seconds_of_run(inputs)));
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    each * runs.div_ceil(cores) as f64
+}
+
 /// Runs an experiment in a folder within `parent`.
 pub fn experiment(desk: &Desk, work: &Work, parent: &Path, if_long: IfLong) {
     let job = Job { desk, work, parent, if_long };
@@ -94,12 +127,10 @@ impl Job<'_> {
         }
     }
 
-    /// Whether `runs` runs like the `samples` can begin without asking the user. Reports the answer.
-    fn may_begin(&self, runs: usize, samples: &[&Inputs]) -> bool {
+    /// Whether some `runs` of a campaign can begin without asking the user. Reports the answer.
+    fn may_begin(&self, campaign: &Campaign, runs: usize) -> bool {
         if self.if_long == IfLong::AskFirst {
-            let each = average(samples.iter().map(|inputs| Size::Whole.seconds_of_run(inputs)));
-            let cores = std::thread::available_parallelism().map_or(1, usize::from);
-            let seconds = each * runs.div_ceil(cores) as f64;
+            let seconds = seconds_of(campaign, runs);
             if seconds >= LONG_SECONDS {
                 tell(self.desk, News::Long(self.work.clone(), seconds));
                 return false;
@@ -116,13 +147,10 @@ impl Job<'_> {
         campaign: &Campaign,
         stopped: Option<&Arc<Snapshot>>,
     ) -> Result<(), Box<dyn Error>> {
-        let mut all =
-            Vec::from_iter(campaign.configurations.iter().map(campaign::Configuration::inputs));
-        hms_lab::cost::check(all.iter().copied(), campaign.run_count(), 0)?;
-        all.sort_by_cached_key(|inputs| hms_inputs::cost::estimate(inputs).events as u64);
+        check_size(campaign)?;
         let missing =
             campaign.run_count() - stopped.map_or(0, |sweep| sweep.ends.iter().flatten().count());
-        if !self.may_begin(missing, &[all[0], all[all.len() / 2], all[all.len() - 1]]) {
+        if !self.may_begin(campaign, missing) {
             return Ok(());
         }
         let known = stopped.map(|sweep| sweep.folder.clone());

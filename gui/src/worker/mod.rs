@@ -25,7 +25,7 @@ use std::time::Duration;
 
 pub use dialog::{pick, save_as};
 pub use exchange::{export, fix, import, review};
-pub use experiment::{IfLong, News, experiment};
+pub use experiment::{IfLong, News, estimate, experiment};
 pub use folder::{
     can_keep_fork, holds_results, keep, list_results, look_near, measure, open, write_file,
     write_sheet, write_table,

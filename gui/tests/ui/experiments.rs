@@ -14,7 +14,9 @@ use hms_results::plots::BASELINE_COLOR;
 use hms_study::campaign;
 use tempfile::TempDir;
 
-use crate::ui::bench::{Bench, SCENARIO, bench_with, click, folder, new_user, settle, until};
+use crate::ui::bench::{
+    Bench, SCENARIO, bench_with, click, folder, new_user, settle, type_into, until,
+};
 use crate::ui::dropped::drop_on;
 
 /// The page with the small scenario, and a changed form.
@@ -190,10 +192,78 @@ fn a_sampled_sweep_shows_which_settings_matter() {
     fs::write(folder.path().join("sample.toml"), campaign).unwrap();
     bench.state_mut().want(Command::Open(folder.path().join("sample.toml")));
     settle(&mut bench);
+    bench.get_by_label("400ms to 600ms");
+    bench.get_by_label_contains("128 runs: about ");
     click(&mut bench, "Run");
 
-    assert_plots_as_the_command(&bench, &folder.path().join("results/sample"));
+    let sweep = folder.path().join("results/sample");
+    let settings = ["scenario.service.api.errors", "stack.health.pause"];
+    let of_command = [None, Some(settings[0]), Some(settings[1])].map(|across| {
+        let axes = Axes { across: across.map(str::to_owned), ..Axes::default() };
+        sweep_charts_with(&sweep, &axes).unwrap().remove(0).1
+    });
+    let shown = bench.state().view.experiments.charts.iter().map(|plotted| &plotted.chart);
+    assert_eq!(format!("{:?}", shown.collect::<Vec<_>>()), format!("{of_command:?}"));
     bench.get_by_label_contains("Service api errors matters most");
+}
+
+/// The page with a form for a sample of two values.
+pub(crate) fn sampled() -> (TempDir, Bench) {
+    let (folder, mut bench) = form(|design| design.seeds = 2);
+    click(&mut bench, "A sample");
+    let design = bench.state_mut().view.experiments.design.as_mut().expect("it has a form");
+    let sample = design.sample.as_mut().expect("it has a sample");
+    assert_eq!(sample.configurations(), Ok(256), "the first form can run");
+    sample.ranges.clear();
+    sample.points = 130;
+    settle(&mut bench);
+
+    for typed in ["scenario.service.api.errors", "stack.retry.attempts"] {
+        click(&mut bench, "Add a range");
+        bench.event(egui::Event::Text(typed.to_owned()));
+        bench.run_steps(2);
+        bench.key_press(egui::Key::Enter);
+        settle(&mut bench);
+    }
+    type_into(&mut bench, "Range of Service api errors", "0.3 to 0.7");
+    (folder, bench)
+}
+
+#[test]
+fn a_sample_from_the_form_states_its_time_and_its_headline_follows_the_stored_intervals() {
+    let (folder, mut bench) = sampled();
+    bench.get_by_label_contains("256 runs: about ");
+
+    click(&mut bench, "Run");
+
+    let sweep = campaign::Snapshot::read(&folder.path().join("results/small-experiment")).unwrap();
+    assert_eq!(sweep.layout.design.as_ref().unwrap().counts(), (128, 0));
+    let state = &bench.state().view.experiments;
+    assert_eq!(state.charts[1].points.len(), sweep.campaign.configurations.len());
+
+    let effects = hms_results::Columns::read(&sweep.folder.join(campaign::EFFECTS)).unwrap();
+    let first = effects.text("objective").unwrap().iter().position(|name| name == "client_loss");
+    let [low, high] = ["total_low", "total_high"]
+        .map(|name| effects.number(name).unwrap()[first.unwrap()..][..2].to_vec());
+    let are_apart = low[0] > high[1] || low[1] > high[0];
+    let said = if are_apart { " matters most" } else { "their intervals overlap" };
+    assert!(state.sentence.contains(said), "{low:?} {high:?}: {}", state.sentence);
+}
+
+#[test]
+fn a_sample_has_its_points_before_it_has_effects() {
+    let (folder, mut bench) = sampled();
+    click(&mut bench, "Save the campaign");
+    let campaign = campaign::load(&folder.path().join("small-experiment/campaign.toml")).unwrap();
+    let begun = folder.path().join("begun");
+    let options =
+        hms_lab::sweep::Options { out: Some(begun.clone()), limit: Some(9), ..Default::default() };
+    hms_lab::sweep::run(&campaign, &options, &|_| {}, &|| false).unwrap();
+    bench.state_mut().want(Command::Open(begun));
+    settle(&mut bench);
+
+    let charts = &bench.state().view.experiments.charts;
+    assert_eq!([charts[0].points.len(), charts[1].points.len()], [9, 9]);
 }
 
 #[test]
@@ -219,6 +289,21 @@ fn the_first_form_of_every_built_in_scenario_is_a_valid_campaign() {
         count += 1;
     }
     assert!(count >= 10);
+}
+
+#[test]
+fn a_campaign_with_a_built_in_scenario_states_its_time_and_a_misspelt_one_its_mistake() {
+    let (folder, mut bench) = new_user();
+    let file = folder.path().join("attempts.toml");
+    for (scenario, said) in [("self-healing", "4 runs: about "), ("self-heeling", "neither a file")]
+    {
+        let axes = "[axes]\n'stack.retry.attempts' = [1, 3]";
+        fs::write(&file, format!("version = 1\nscenario = '{scenario}'\nreplicates = 2\n{axes}"))
+            .unwrap();
+        bench.state_mut().want(Command::Open(file.clone()));
+        settle(&mut bench);
+        bench.get_by_label_contains(said);
+    }
 }
 
 #[test]

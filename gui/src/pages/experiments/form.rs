@@ -5,6 +5,7 @@ use std::path::Path;
 use egui::accesskit::Role;
 use egui::{ComboBox, DragValue, Link, ScrollArea, TextEdit, Ui, WidgetInfo, vec2};
 use hms_lab::campaign_charts::titles;
+use hms_machine::format::grouped;
 use hms_search::Objective;
 use hms_study::presets::OFF;
 use hms_trial::DEFINITIONS;
@@ -14,9 +15,9 @@ use crate::pages::{outline_ui, progress_bar};
 use crate::theme::{Colors, GAP};
 use crate::view::View;
 use crate::view::draft::{quoted, stack_names};
-use crate::view::experiment::{Compared, DETECTORS, Design, HASTE, Varied};
+use crate::view::experiment::{Compared, DETECTORS, Design, HASTE, Sample, Varied};
 use crate::view::optimization::{Plan, rough_time};
-use crate::widgets::card::{button, labeled, primary, region, small, split_top, tick};
+use crate::widgets::card::{button, labeled, primary, region, small, split_top, tab, tick};
 
 /// The height of the cost and the buttons below it.
 const FOOT_HEIGHT: f32 = 84.0;
@@ -120,25 +121,62 @@ fn design_ui(
     view: &View,
     commands: &mut Vec<Command>,
 ) {
-    ui.heading("Vary");
-    let chosen = design.varied.as_ref().map_or("Nothing".to_owned(), title_of);
-    let entries = |typed: &str| {
-        [vec![("Nothing".to_owned(), String::new(), None)], varied_entries(view, typed, Some)]
-            .concat()
-    };
-    if let Some(varied) = menu_ui(ui, "What to vary", &chosen, filter, entries) {
-        design.varied = varied;
-    }
-    design.varied.iter_mut().for_each(|varied| values_ui(ui, "Values", varied));
-    ui.add_space(GAP);
+    ui.horizontal(|ui| {
+        ui.heading("Vary");
+        if tab(ui, "One value", design.sample.is_none()).clicked() {
+            design.sample = None;
+        }
+        let help = "Points from the ranges of several values, to see which of them matter.";
+        if tab(ui, "A sample", design.sample.is_some()).on_hover_text(help).clicked() {
+            design.sample.get_or_insert_with(|| Sample::first(&view.experiments.choices));
+        }
+    });
 
-    compare_ui(ui, &mut design.compared, filter, view, commands);
+    if let Some(sample) = &mut design.sample {
+        sample_ui(ui, sample, filter, view);
+    } else {
+        let chosen = design.varied.as_ref().map_or("Nothing".to_owned(), title_of);
+        let entries = |typed: &str| {
+            [vec![("Nothing".to_owned(), String::new(), None)], varied_entries(view, typed, Some)]
+                .concat()
+        };
+        if let Some(varied) = menu_ui(ui, "What to vary", &chosen, filter, entries) {
+            design.varied = varied;
+        }
+        design.varied.iter_mut().for_each(|varied| values_ui(ui, "Values", varied));
+        ui.add_space(GAP);
+        compare_ui(ui, &mut design.compared, filter, view, commands);
+    }
+
     ui.add_space(GAP / 2.0);
     let seeds = DragValue::new(&mut design.seeds).range(2..=100_000);
     labeled(ui, "Seeds", |ui| ui.add_sized([90.0, 22.0], seeds));
     if let Err(why) = design.runs() {
         ui.colored_label(Colors::of(ui).bad, why);
     }
+}
+
+fn sample_ui(ui: &mut Ui, sample: &mut Sample, filter: &mut String, view: &View) {
+    sample.ranges.retain_mut(|varied| {
+        let title = title_of(varied);
+        let is_removed = tick(ui, true, &title).clicked();
+        values_ui(ui, &format!("Range of {title}"), varied);
+        !is_removed
+    });
+
+    // A typed path has no values yet.
+    let as_range =
+        |varied: Varied| if varied.values.is_empty() { Some(varied) } else { varied.as_range() };
+    let entries = |typed: &str| {
+        let all = varied_entries(view, typed, as_range).into_iter();
+        let new = all.filter(|(_, path, _)| sample.ranges.iter().all(|known| known.path != *path));
+        new.filter_map(|(title, path, range)| Some((title, path, range?))).collect()
+    };
+    let added = menu_ui(ui, "Add a range", "Add a range", filter, entries);
+    sample.ranges.extend(added);
+
+    let points = DragValue::new(&mut sample.points).range(1..=20_000);
+    labeled(ui, "Points", |ui| ui.add_sized([90.0, 22.0], points));
 }
 
 fn compare_ui(
@@ -297,7 +335,10 @@ fn foot_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         }
         None => format!("{runs} runs"),
     });
-    ui.label(small(cost.unwrap_or_default()));
+    let of_opened = state.cost.map(|(runs, seconds)| {
+        format!("{} runs: about {}", grouped(runs as u64), rough_time(seconds))
+    });
+    ui.label(small(cost.or(of_opened).unwrap_or_default()));
     let is_unchanged = state.opened.is_some() || state.campaign.is_some();
     let is_stopped = is_unchanged && state.sweep().is_some_and(|sweep| !sweep.is_complete);
     let (name, action) =

@@ -138,7 +138,9 @@ impl ExperimentsPage {
                 Some(_) => note(ui, &format!("rows: {}; darker is more {long_unit}", chart.up)),
                 None if objective.is_none() => note(ui, &chart.up),
                 None if long_unit.is_empty() && ui.available_width() > 260.0 => {
-                    note(ui, "95 % intervals; click a point for a run")
+                    let has_intervals = chart.curves.iter().any(|curve| !curve.interval.is_empty());
+                    let intervals = if has_intervals { "95 % intervals; " } else { "" };
+                    note(ui, &format!("{intervals}click a point for a run"))
                 }
                 None => note(ui, long_unit),
             }

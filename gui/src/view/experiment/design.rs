@@ -4,6 +4,7 @@ use hms_inputs::Inputs;
 use hms_settings::parameters::COMMON;
 use hms_stack::Value;
 
+use super::sample::Sample;
 use crate::view::form::Form;
 
 /// More values make no readable chart.
@@ -53,6 +54,8 @@ pub struct Design {
     pub varied: Option<Varied>,
     /// The lines.
     pub compared: Compared,
+    /// Takes the place of both.
+    pub sample: Option<Sample>,
     /// The seeds of each configuration.
     pub seeds: u32,
 }
@@ -69,7 +72,7 @@ impl Design {
     pub fn first(model: &Inputs, choices: &[Varied]) -> Design {
         let compared =
             if model.stack().health.enabled { Compared::Haste } else { Compared::Nothing };
-        Design { varied: choices.first().cloned(), compared, seeds: 10 }
+        Design { varied: choices.first().cloned(), compared, sample: None, seeds: 10 }
     }
 
     /// The number of its runs.
@@ -77,6 +80,10 @@ impl Design {
     /// # Errors
     /// What is wrong with the form.
     pub fn runs(&self) -> Result<usize, String> {
+        if let Some(sample) = &self.sample {
+            return Ok(sample.configurations()? * self.seeds as usize);
+        }
+
         let lines = match &self.compared {
             Compared::Nothing => 1,
             Compared::Haste => 2,
@@ -240,7 +247,7 @@ fn around(field: &crate::view::form::Field) -> String {
     }
 }
 
-fn split_unit(text: &str) -> Option<(f64, &str)> {
+pub(super) fn split_unit(text: &str) -> Option<(f64, &str)> {
     let text = text.trim();
     let (number, unit) = text.split_at(
         text.find(|letter: char| !letter.is_ascii_digit() && letter != '.').unwrap_or(text.len()),

@@ -42,17 +42,24 @@ impl CampaignFiles {
         let mut campaign = DocumentMut::new();
         campaign["version"] = value(1);
         campaign["name"] = value(&made.name);
-        campaign["scenarios"] = value(Array::from_iter([made.add_scenario(model)?]));
+        campaign["scenario"] = value(made.add_scenario(model)?);
         campaign["stack"] = value(STACK);
         campaign["objectives"] = value(Array::from_iter(measured.iter().map(Objective::column)));
         campaign["replicates"] = value(i64::from(design.seeds));
         campaign["axes"] = table();
-        let second =
-            if let Compared::Values(second) = &design.compared { Some(second) } else { None };
-        for varied in design.varied.iter().chain(second) {
-            campaign["axes"][&varied.path] = value(varied.list()?);
+        if let Some(sample) = &design.sample {
+            campaign["sample"] = value(InlineTable::from_iter([("points", sample.points as i64)]));
+            for varied in &sample.ranges {
+                campaign["axes"][&varied.path] = value(varied.range()?);
+            }
+        } else {
+            let second =
+                if let Compared::Values(second) = &design.compared { Some(second) } else { None };
+            for varied in design.varied.iter().chain(second) {
+                campaign["axes"][&varied.path] = value(varied.list()?);
+            }
+            campaign["case"] = made.add_variants(&design.compared)?.into();
         }
-        campaign["case"] = made.add_variants(&design.compared)?.into();
         made.files.push((CAMPAIGN.to_owned(), campaign.to_string()));
         Ok(made)
     }

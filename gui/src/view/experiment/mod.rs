@@ -3,6 +3,7 @@
 mod design;
 mod files;
 mod rivals;
+mod sample;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use hms_trial::ObjectiveKind;
 pub use self::design::{Compared, DETECTORS, Design, HASTE, Varied};
 pub use self::files::CampaignFiles;
 pub use self::rivals::{baseline_of, rival_of};
+pub use self::sample::Sample;
 use super::campaign::Outline;
 
 /// The studies of the manual: the name of the built-in campaign, and its question.
@@ -47,6 +49,8 @@ pub struct Experiments {
     pub opened: Option<PathBuf>,
     /// What that asks for.
     pub outline: Outline,
+    /// Its runs, and the seconds that they would take, once a worker has timed some.
+    pub cost: Option<(usize, f64)>,
     /// The file of the campaign that was opened or started last; none after a change of form or model.
     pub campaign: Option<PathBuf>,
     /// What is plotted.
@@ -147,6 +151,7 @@ impl Experiments {
         // A failure detector is known by its mistakes against its time, and these span decades.
         if let [up, across, ..] = &self.measured[..]
             && up.is_rate()
+            && layout.design.is_none()
         {
             self.charts.extend(SweepChart::against([across, up], layout, means).into_iter().map(
                 |found| Plotted {
@@ -163,10 +168,19 @@ impl Experiments {
                 let objective = layout.design.is_none().then(|| objective.clone());
                 self.charts.push(Plotted { chart, objective, points });
             }
+            let scatters = SweepChart::scatters(objective, layout, means).into_iter();
+            self.charts.extend(scatters.map(|SweepChart { chart, points }| Plotted {
+                chart,
+                objective: Some(objective.clone()),
+                points,
+            }));
         }
 
-        let of_sample = self.charts.first().filter(|_| layout.design.is_some());
-        let found = of_sample.and_then(|plotted| importance(&plotted.chart)).or_else(|| {
+        let effects = self
+            .charts
+            .first()
+            .filter(|first| layout.design.is_some() && first.objective.is_none());
+        let found = effects.and_then(|plotted| sample::sentence(&plotted.chart)).or_else(|| {
             self.measured.iter().find_map(|objective| {
                 let found =
                     fewer_mistakes(sweep, objective).or_else(|| rivals::sentence(sweep, objective));
@@ -177,15 +191,6 @@ impl Experiments {
             "No run has measured this. Choose another figure under Measure.".to_owned()
         });
     }
-}
-
-/// The setting of a sample that matters most.
-fn importance(chart: &Chart) -> Option<String> {
-    let [_, share] = *chart.curves.last()?.points.first()?;
-    Some(format!(
-        "{} matters most: without it, {share:.0} % of the variance would vanish.",
-        chart.ticks.first()?
-    ))
 }
 
 /// By which factor a time between mistakes grows with each step along the last axis, if it always does.

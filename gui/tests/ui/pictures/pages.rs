@@ -130,6 +130,20 @@ fn three_clicks_show_where_haste_helps_and_where_it_hurts() {
 
 #[test]
 #[ignore = "needs Mesa's Vulkan renderer"]
+fn pictures_of_a_sample_and_of_the_larger_view() {
+    let (_folder, mut bench) = crate::ui::experiments::sampled();
+    click(&mut bench, "Run");
+    bench.state_mut().view.plan.trial_time = None;
+    picture(&mut bench, "sample");
+
+    let effects = bench.state().view.experiments.charts[0].chart.clone();
+    bench.state_mut().want(Command::Enlarge(Some(Box::new(effects))));
+    bench.run_steps(8);
+    picture(&mut bench, "enlarged");
+}
+
+#[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn pictures_of_the_faults_over_time_and_of_a_learning_curve() {
     let (_folder, mut bench) = self_healing();
     click(&mut bench, "1 Model");

@@ -164,6 +164,14 @@ impl SweepChart {
         means.map_or_else(Vec::new, |means| charts_of(&means, layout))
     }
 
+    /// Those of one objective over each setting of a sample; none if the sweep is a grid.
+    pub fn scatters(objective: &Objective, layout: &Layout, table: &Columns) -> Vec<SweepChart> {
+        let means =
+            layout.design.as_ref().and_then(|_| Means::read(objective.column(), layout, table));
+        let Some(means) = means else { return Vec::new() };
+        layout.factors.iter().map(|setting| sample::scatter(&means, setting)).collect()
+    }
+
     /// Those of one objective against another.
     pub fn against(
         [across, up]: [&Objective; 2],
