@@ -68,20 +68,20 @@ pub(crate) fn click(bench: &mut Bench, label: &str) {
     settle(bench);
 }
 
+/// Makes the next search a short one, without a stress test.
+pub(crate) fn limit_trials(bench: &mut Bench, trials: u64) {
+    let request = &mut bench.state_mut().view.request;
+    request.trials = Some(trials);
+    request.no_stress = true;
+    settle(bench);
+}
+
 /// Replaces the text of a field.
 pub(crate) fn type_into(bench: &mut Bench, field: &str, text: &str) {
     bench.get_by_role_and_label(Role::TextInput, field).click();
     bench.run_steps(2);
     bench.key_press_modifiers(egui::Modifiers::COMMAND, egui::Key::A);
     bench.event(egui::Event::Text(text.to_owned()));
-    settle(bench);
-}
-
-/// Makes the next search a short one, without a stress test.
-pub(crate) fn limit_trials(bench: &mut Bench, trials: u64) {
-    let request = &mut bench.state_mut().view.request;
-    request.trials = Some(trials);
-    request.no_stress = true;
     settle(bench);
 }
 
