@@ -94,6 +94,8 @@ impl Page {
                 self.content.set_line_cap(LineCapStyle::RoundCap).set_line_width(diameter);
                 self.path(&[*center; 2], *fill).stroke();
             }
+            // A font without a letter is not embedded, so nothing may name it.
+            Shape::Text { text, .. } if text.is_empty() => {}
             Shape::Text { at, text, writing } => self.write(*at, text, writing),
         }
     }

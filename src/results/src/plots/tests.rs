@@ -79,6 +79,16 @@ fn names_stay_text_in_pictures() {
 }
 
 #[test]
+fn a_pdf_without_a_title_does_not_name_the_bold_font_that_it_lacks() {
+    let untitled = Appearance { title: Some(String::new()), ..Appearance::default() };
+    let pdf = draw(Kind::Goodput, Format::Pdf, untitled, &run());
+
+    let text = String::from_utf8_lossy(&pdf);
+    assert_eq!(text.matches("/FontFile2").count(), 1);
+    assert!(!text.contains("/DejaVuSans-Bold"));
+}
+
+#[test]
 fn a_png_is_1200_pixels_wide() {
     let png = draw(Kind::Latency, Format::Png, Tone::Dark, &run());
     assert_eq!(&png[1..4], b"PNG");
