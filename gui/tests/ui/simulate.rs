@@ -20,7 +20,7 @@ fn simulate_runs_several_seeds_and_shows_their_figures() {
     press(&mut bench, Role::Button, "Run");
     assert_eq!(bench.state().view.run().unwrap().label, "small seed 2");
     click(&mut bench, "Figures");
-    assert!(bench.get_all_by_label_contains("agent crash").next().is_some());
+    assert!(bench.get_all_by_label_contains("a replica dies").next().is_some());
 }
 
 #[test]
