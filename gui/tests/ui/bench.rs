@@ -76,6 +76,15 @@ pub(crate) fn limit_trials(bench: &mut Bench, trials: u64) {
     settle(bench);
 }
 
+/// Replaces the text of a field.
+pub(crate) fn type_into(bench: &mut Bench, field: &str, text: &str) {
+    bench.get_by_role_and_label(Role::TextInput, field).click();
+    bench.run_steps(2);
+    bench.key_press_modifiers(egui::Modifiers::COMMAND, egui::Key::A);
+    bench.event(egui::Event::Text(text.to_owned()));
+    settle(bench);
+}
+
 /// Waits until the drafts are checked and all work is done.
 pub(crate) fn settle(bench: &mut Bench) {
     // The end of one job may start the next.
