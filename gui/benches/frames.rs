@@ -182,7 +182,7 @@ fn evolution() {
         is_campaign: true,
         inputs: None,
         launch: None,
-        distributions: Default::default(),
+        damage: Vec::new(),
         faults: Default::default(),
         objectives: vec![charts],
         family: Some(Family::of(tree, vec![objective])),
@@ -193,7 +193,7 @@ fn evolution() {
     });
     for size in SIZES {
         let mut app = App::new(Options::default());
-        app.want(Command::Go(Page::Optimize));
+        app.want(Command::Go(Page::Search));
         app.want(Command::ShowEvolution(true));
         app.view.optimization = Some(Arc::clone(&optimization));
         measure(app, "Evolution", size, Instant::ZERO);

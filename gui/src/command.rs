@@ -75,10 +75,12 @@ pub enum Command {
     CancelReview,
     /// Change what the search of the model is asked for.
     Ask(Request),
-    /// Run the search of the open campaign or else of the model, or continue it.
+    /// Start the search of the open campaign, or else of the model.
     Optimize,
-    /// The same, but a campaign starts from its beginning. The results of its trials are kept.
-    OptimizeAgain,
+    /// Go on with the shown search, which was stopped.
+    ContinueSearch,
+    /// Open the form with the model and the request of the shown search.
+    SearchAgain,
     /// Pause or continue the search.
     PauseOptimizing(bool),
     /// Measure another point of the front, or a part of its changes, and make that the result.
@@ -257,7 +259,7 @@ pub enum PolicyAction {
 pub enum ResultsAction {
     /// Tick or untick the row with this key.
     Tick(String, bool),
-    /// Show a search under Optimize.
+    /// Show the page of a search.
     Open {
         /// Where it is.
         folder: PathBuf,

@@ -1,7 +1,6 @@
 //! Carries out the user's commands.
 
 use hms_inspect::session::Fork;
-use hms_lab::evolve::Start;
 use hms_results::plots;
 
 use super::App;
@@ -59,7 +58,8 @@ impl App {
         match command {
             Command::Go(page) => {
                 self.view.messages.clear();
-                self.go(page);
+                let has_result = page == Page::Optimize && self.view.has_own_search();
+                self.go(if has_result { Page::Search } else { page });
             }
             Command::OpenExample(example) => {
                 self.begin_with(example.text(), Page::Simulate);
@@ -106,8 +106,9 @@ impl App {
             }
             Command::Ask(request) => self.take_request(request),
             Command::ShowEvolution(is_shown) => self.view.shows_evolution = is_shown,
-            Command::Optimize => self.optimize(Start::Resume),
-            Command::OptimizeAgain => self.optimize(Start::Fresh),
+            Command::Optimize => self.optimize(),
+            Command::ContinueSearch => self.continue_search(),
+            Command::SearchAgain => self.search_again(),
             Command::Confirm(pick) => {
                 if let Some(search) = &self.view.search {
                     self.start_task(Task::Confirm(search.folder.clone(), pick));

@@ -24,6 +24,7 @@ impl App {
     pub(super) fn would_lose_edits(&self, command: &Command) -> bool {
         let replaces_both = match command {
             Command::Import(request) => self.edits_to_keep(request).is_none(),
+            Command::SearchAgain => self.view.is_optimization_stale(),
             other => {
                 matches!(other, Command::OpenExample(_) | Command::DrawSystem | Command::AdoptRun)
             }

@@ -133,7 +133,7 @@ impl App {
         }
 
         if std::mem::take(&mut self.evolves_policy) {
-            return self.optimize(hms_lab::evolve::Start::Resume);
+            return self.optimize();
         }
 
         let is_shown = self.view.page == Page::Simulate && self.view.tab == Tab::Policy;

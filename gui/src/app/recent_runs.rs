@@ -24,13 +24,12 @@ impl App {
         }
         match recent.source.inputs() {
             Some(Ok(inputs)) => {
-                let is_start = self.view.page == Page::Start;
-                if is_start && !self.view.drafts.is_edited() {
+                if !self.view.drafts.is_edited() {
                     self.adopt_inputs(&inputs, recent.configuration);
                     return self.go(Page::Simulate);
                 }
                 let request = self.request(inputs, 1, recent.configuration);
-                if self.start_runs(vec![request], self.view.speed).is_some() && is_start {
+                if self.start_runs(vec![request], self.view.speed).is_some() {
                     self.view.page = Page::Simulate;
                     self.view.shown = None;
                 }

@@ -207,7 +207,7 @@ impl App {
             return;
         }
         let is_opened = run.wall.is_none();
-        if is_opened && self.view.page == Page::Start {
+        if is_opened && matches!(self.view.page, Page::Start | Page::Results) {
             if !self.view.drafts.is_edited() {
                 self.adopt_inputs(&run.chronicle.inputs, Some(run.configuration.clone()));
             }

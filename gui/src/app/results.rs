@@ -35,7 +35,7 @@ impl App {
         }
     }
 
-    /// Lets the page follow a search that runs under Optimize.
+    /// Lets the page follow a search that runs on its own page.
     pub(super) fn follow_search(&mut self, folder: &Path) {
         if let Ok(folder) = std::path::absolute(folder)
             && self.view.page == Page::Results

@@ -16,7 +16,6 @@ pub(super) fn writes_results(command: &Command) -> bool {
     matches!(
         command,
         Command::Optimize
-            | Command::OptimizeAgain
             | Command::Results(ResultsAction::Repeat(_) | ResultsAction::Compare(_))
             | Command::Policy(PolicyAction::Begin(_))
             | Command::Experiment(ExperimentAction::Run | ExperimentAction::OpenStudy(_))

@@ -12,6 +12,7 @@ use hms_stack::Configuration;
 use super::App;
 use super::files::Writing;
 use super::trials::{MISTAKES, Purpose};
+use crate::command::{Command, Kind};
 use crate::view::Study;
 use crate::view::campaign::Outline;
 use crate::view::exchange::{ExportRequest, Exported};
@@ -37,10 +38,9 @@ impl App {
         view.has_model |= !matches!(page, Page::Start | Page::Results);
         view.messages.retain(|message| message.is_error);
         match page {
-            Page::Start => self.list_results(),
-            Page::Results => self.list_searches(),
+            Page::Start | Page::Results => self.list_results(),
             Page::Experiments => view.experiments.read_scripts(),
-            Page::Model | Page::Optimize => {}
+            Page::Model | Page::Optimize | Page::Search => {}
             Page::Simulate if returns_to_fault => {}
             Page::Simulate => self.simulate = Some(Purpose::Draft),
             Page::Export => {
@@ -60,6 +60,13 @@ impl App {
     /// Starts what has waited for the check of the drafts.
     pub(super) fn advance_steps(&mut self) {
         self.advance_review();
+
+        // A search that was refused has no result, and its form says why.
+        let view = &mut self.view;
+        if view.page == Page::Search && view.optimization.is_none() && view.optimizing.is_none() {
+            view.page = Page::Optimize;
+        }
+
         let drafts = &self.view.drafts;
         if drafts.checked != Some(drafts.revision) {
             return;
@@ -75,8 +82,8 @@ impl App {
         if view.page == Page::Experiments {
             view.experiments.suit(&inputs);
         }
-        let shows_cost = view.page == Page::Experiments
-            || (view.page == Page::Optimize && !view.shows_campaign());
+        let shows_cost =
+            view.page == Page::Experiments || (view.page == Page::Optimize && view.study.is_none());
         if shows_cost && self.planned.as_ref() != Some(&asked) {
             let previous = self.planned.replace(asked);
             if previous.is_none_or(|(run_id, _)| run_id != inputs.run_id()) {
@@ -120,23 +127,12 @@ impl App {
         self.go(Page::Optimize);
     }
 
-    /// Searches. `start` says what a campaign does if a search of it is shown.
-    pub(super) fn optimize(&mut self, start: Start) {
+    /// Starts the search of the form.
+    pub(super) fn optimize(&mut self) {
         let view = &self.view;
-        if let Some(stopped) = view
-            .optimization
-            .as_ref()
-            .filter(|search| search.outcome.is_none() && start == Start::Resume)
-            && let Some(launch) = stopped.launch.clone()
-        {
-            let folder = stopped.search.folder.clone();
-            self.view.request = launch.request.clone();
-            return self.start_task(Task::Continue(launch, folder));
-        }
         let task = match (&view.study, &view.drafts.inputs) {
-            (Some(study), _) if view.search.is_some() => Task::Campaign(study.clone(), start),
-            // Without a complete generation, starting again loses nothing.
-            (Some(study), _) if Search::is_begun_in(&study.folder) => {
+            // Starting again repeats no trial whose result is in the folder.
+            (Some(study), _) if view.has_own_search() || Search::is_begun_in(&study.folder) => {
                 Task::Campaign(study.clone(), Start::Fresh)
             }
             (Some(study), _) => Task::Campaign(study.clone(), Start::Auto),
@@ -156,6 +152,39 @@ impl App {
         self.start_task(task);
     }
 
+    pub(super) fn continue_search(&mut self) {
+        let Some(stopped) = &self.view.optimization else { return };
+        let task = match (&self.view.study, &stopped.launch) {
+            (Some(study), _) => Task::Campaign(study.clone(), Start::Resume),
+            (None, Some(launch)) => Task::Continue(launch.clone(), stopped.search.folder.clone()),
+            (None, None) => return,
+        };
+        self.start_task(task);
+    }
+
+    /// Opens the form of the shown search. That of a campaign needs its file.
+    pub(super) fn search_again(&mut self) {
+        let Some(search) = self.view.optimization.clone() else { return };
+        match &search.launch {
+            _ if self.view.study.is_some() => {}
+            Some(launch) if !search.is_campaign => self.adopt_launch(launch),
+            _ if search.is_campaign => return self.carry_out(Command::Pick(Kind::Campaign)),
+            _ => return self.carry_out(Command::Pick(Kind::Scenario)),
+        }
+        self.go(Page::Optimize);
+    }
+
+    /// Makes the inputs of a search the model, and fills the form with its request.
+    fn adopt_launch(&mut self, launch: &Launch) {
+        if !self.view.is_model(&launch.inputs) {
+            self.adopt_inputs(&launch.inputs, Some(launch.baseline.clone()));
+        } else if self.view.drafts.seed != launch.inputs.seed().0 {
+            self.carry_out(Command::Seed(launch.inputs.seed().0));
+        }
+        self.view.request = launch.request.clone();
+        self.view.start = launch.start.clone();
+    }
+
     pub(super) fn start_task(&mut self, task: Task) {
         let view = &mut self.view;
         if view.optimizing.is_some() {
@@ -172,7 +201,7 @@ impl App {
             Some(Progress { job, doing: "Starting…".into(), ..Progress::default() });
         view.is_paused = false;
         view.shows_evolution = false;
-        view.page = Page::Optimize;
+        view.page = Page::Search;
         self.search_jobs.push(job);
     }
 
@@ -188,16 +217,15 @@ impl App {
             return self.view.show_error(RUNNING);
         } else {
             let is_known = self.view.search.as_ref().is_some_and(|shown| shown.folder == *folder);
-            self.go(Page::Optimize);
+            self.go(Page::Search);
             self.view.study.take_if(|study| study.folder != *folder);
             self.view.shows_evolution &= is_known;
             self.view.shows_evolution |= std::mem::take(&mut self.opens_evolution);
-            if let Some(launch) = &optimization.launch {
-                if !self.view.drafts.is_edited() {
-                    self.adopt_inputs(&launch.inputs, Some(launch.baseline.clone()));
-                }
-                self.view.request = launch.request.clone();
-                self.view.start = launch.start.clone();
+            if let Some(launch) = &optimization.launch
+                && !optimization.is_campaign
+                && !self.view.drafts.is_edited()
+            {
+                self.adopt_launch(launch);
             }
         }
         self.remember_search(folder);

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use egui::{Align, Button, Color32, Label, Layout, Rect, RichText, Stroke, Ui, UiBuilder, vec2};
 use hms_inputs::Inputs;
 
+use super::export;
 use crate::command::{Command, Draft, Kind, PolicyAction};
 use crate::theme::{Colors, Size, bold};
 use crate::view::View;
@@ -39,12 +40,13 @@ pub fn bar_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     {
         commands.extend(command);
     }
+    if matches!(view.page, Page::Search | Page::Experiments) {
+        export::menu_ui(&mut right, view, commands);
+    }
+    let has_results =
+        !(view.results.rows.is_empty() && view.folders.is_empty() && view.recent.is_empty());
     let pages = [
-        (
-            Page::Results,
-            "Find, compare and repeat searches",
-            has_begun || !view.results.rows.is_empty(),
-        ),
+        (Page::Results, "Find searches, sweeps and runs", has_begun || has_results),
         (Page::Experiments, "Vary a value, and compare stacks or scripts", has_begun),
     ];
     for (page, help, _) in pages.into_iter().filter(|(.., is_offered)| *is_offered) {
@@ -74,16 +76,16 @@ fn subject(view: &View) -> Option<String> {
         |inputs: &Inputs, settings: &str| format!("{}  ·  {settings}", inputs.scenario().name);
     let shows_run = view.page == Page::Simulate
         && !matches!(view.tab, Tab::Risks | Tab::Policy | Tab::Scorecard);
-    let shows_search = matches!(view.page, Page::Optimize | Page::Export);
+    let shows_search = matches!(view.page, Page::Search | Page::Export);
     if shows_run && let Some(run) = view.run() {
         return Some(name(&run.chronicle.inputs, &run.configuration));
     }
-    if shows_search
-        && let Some(launch) = view.optimization.as_ref().and_then(|search| search.launch.as_ref())
-    {
-        return Some(name(&launch.inputs, &launch.baseline));
+    if shows_search && let Some(search) = &view.optimization {
+        let folder = search.search.folder.file_name().unwrap_or_default().display().to_string();
+        let launch = search.launch.as_ref().filter(|_| !search.is_campaign);
+        return Some(launch.map_or(folder, |launch| name(&launch.inputs, &launch.baseline)));
     }
-    if (shows_search && view.shows_campaign())
+    if (view.study.is_some() && matches!(view.page, Page::Optimize | Page::Search))
         || view.page == Page::Results
         || (view.page == Page::Experiments && view.experiments.opened.is_some())
     {
@@ -133,7 +135,8 @@ fn steps_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     let colors = Colors::of(ui);
     ui.spacing_mut().item_spacing.x = 4.0;
     for (place, page) in Page::STEPS.into_iter().enumerate() {
-        let is_shown = view.page == page;
+        let is_shown = view.page == page
+            || (page == Page::Optimize && view.page == Page::Search && view.has_own_search());
         let (color, fill) = if is_shown {
             (colors.accent, colors.accent_soft)
         } else {
@@ -155,7 +158,7 @@ fn next_step(view: &View) -> Option<(&'static str, Option<Command>)> {
     // A check that is under way does not make the button flicker.
     let is_correct = view.drafts.inputs.is_some();
     Some(match view.page {
-        Page::Start => return None,
+        Page::Start | Page::Optimize | Page::Search | Page::Experiments => return None,
         Page::Results => {
             let together =
                 view.results.together.as_ref().map(|(_, together)| &together.convergence);
@@ -166,9 +169,6 @@ fn next_step(view: &View) -> Option<(&'static str, Option<Command>)> {
                 .map_or(together, |comparison| comparison.charts.first());
             ("Save the figure", chart.map(|chart| Command::Enlarge(Some(Box::new(chart.clone())))))
         }
-        Page::Experiments => {
-            ("Export", when(view.experiments.shown.is_some(), Command::Go(Page::Export)))
-        }
         Page::Simulate if view.tab == Tab::Policy && view.drafts.script.path.is_some() => {
             let policy = &view.policy;
             let has_run = policy.is_current && !view.drafts.script.is_edited();
@@ -177,7 +177,7 @@ fn next_step(view: &View) -> Option<(&'static str, Option<Command>)> {
             ("Evolve its parameters", when(has_run && has_parameters, evolve))
         }
         Page::Simulate if view.tab == Tab::OneFault && view.optimization.is_some() => {
-            ("Back to the result", Some(Command::Go(Page::Optimize)))
+            ("Back to the result", Some(Command::Go(Page::Search)))
         }
         Page::Model => {
             ("Simulate", when(is_correct && view.importing.is_none(), Command::Go(Page::Simulate)))
@@ -186,27 +186,6 @@ fn next_step(view: &View) -> Option<(&'static str, Option<Command>)> {
             ("Use as the model", Some(Command::AdoptRun))
         }
         Page::Simulate => ("Optimize this", when(is_correct, Command::Go(Page::Optimize))),
-        Page::Optimize if view.optimizing.is_some() => ("Export", None),
-        Page::Optimize
-            if view
-                .optimization
-                .as_ref()
-                .is_some_and(|search| search.outcome.is_none() && search.launch.is_some()) =>
-        {
-            ("Continue optimization", Some(Command::Optimize))
-        }
-        Page::Optimize if view.is_optimization_stale() => {
-            ("Optimize this model", when(is_correct, Command::NewOptimization))
-        }
-        Page::Optimize => match &view.optimization {
-            Some(ended) if ended.outcome.is_some() => {
-                ("Export", when(!ended.stacks().is_empty(), Command::Go(Page::Export)))
-            }
-            Some(stopped) if stopped.is_campaign && view.study.is_none() => return None,
-            Some(_) => ("Continue optimization", Some(Command::Optimize)),
-            // The page has the button, below the cost.
-            None => return None,
-        },
         Page::Export if view.exported.is_none() => {
             let has_stack =
                 view.optimization.as_ref().is_some_and(|search| !search.stacks().is_empty());

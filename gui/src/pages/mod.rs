@@ -1,5 +1,5 @@
-//! The start page, the four steps, Experiments and Results. Each is a struct with its own
-//! state, and a method that draws it from the view into the whole window.
+//! The start page, the four steps, the result of a search, Experiments and Results. Each is a struct
+//! with its own state, and a method that draws it from the view into the whole window.
 
 pub mod bar;
 mod enlarged;
@@ -9,6 +9,7 @@ mod model;
 mod optimize;
 mod results;
 mod risks;
+mod search;
 mod settings;
 mod simulate;
 mod start;
@@ -29,6 +30,7 @@ pub struct Pages {
     model: model::ModelPage,
     simulate: simulate::SimulatePage,
     optimize: optimize::OptimizePage,
+    search: search::SearchPage,
     experiments: experiments::ExperimentsPage,
     results: results::ResultsPage,
     enlarged: enlarged::Enlarged,
@@ -41,10 +43,11 @@ impl Pages {
         let mut ui = region(ui, ui.max_rect(), view.page.title());
         ui.spacing_mut().button_padding.x = 10.0;
         match view.page {
-            Page::Start => self.start.ui(&mut ui, view, commands),
+            Page::Start => self.start.ui(&mut ui, commands),
             Page::Model => self.model.ui(&mut ui, area, view, commands),
             Page::Simulate => self.simulate.ui(&mut ui, area, view, commands),
             Page::Optimize => self.optimize.ui(&mut ui, area, view, commands),
+            Page::Search => self.search.ui(&mut ui, area, view, commands),
             Page::Export => export::ui(&mut ui, area, view, commands),
             Page::Experiments => self.experiments.ui(&mut ui, area, view, commands),
             Page::Results => self.results.ui(&mut ui, area, view, commands),
@@ -73,22 +76,6 @@ fn warn(ui: &mut Ui, area: Rect, warnings: &[&str]) -> Rect {
     let text = RichText::new(warnings.join(" ")).color(Colors::of(ui).warn);
     let height = region(ui, area, warnings[0]).label(text).rect.height();
     card::split_top(area, height).1
-}
-
-/// Warns if the shown search is not one of the present model, and returns the rest of the area.
-fn warn_if_stale(ui: &mut Ui, area: Rect, view: &View) -> Rect {
-    let warning = match view.optimization.as_ref().map(|search| &search.inputs) {
-        Some(None) if !view.shows_campaign() => {
-            "The folder of this search lacks its inputs. To repeat it, open its scenario \
-             and start the optimization again."
-        }
-        _ if view.is_optimization_stale() => {
-            "This result is not of the present model: it was made before your edits, \
-             or for another one."
-        }
-        _ => return area,
-    };
-    warn(ui, area, &[warning])
 }
 
 /// The width of the column of settings in an area.

@@ -1,19 +1,15 @@
-//! The start page: import, examples and recent work.
-
-use std::path::PathBuf;
+//! The start page: import and examples.
 
 use egui::accesskit::Role;
 use egui::{
-    Align, CornerRadius, Layout, Link, Rect, RichText, ScrollArea, Sense, Stroke, StrokeKind, Ui,
+    Align, CornerRadius, Layout, Rect, RichText, ScrollArea, Sense, Stroke, StrokeKind, Ui,
     UiBuilder, WidgetInfo, vec2,
 };
 
 use crate::command::{Command, Kind};
 use crate::theme::{Colors, GAP, MARGIN, RADIUS, Size, bold, regular};
-use crate::view::View;
 use crate::view::draft::Model;
 use crate::view::examples::{EXAMPLES, Example};
-use crate::view::recent::{Recent, Source};
 use crate::widgets::card::{button, columns, primary, region};
 use crate::widgets::{graph, keys};
 
@@ -27,7 +23,7 @@ pub(super) struct StartPage {
 }
 
 impl StartPage {
-    pub(super) fn ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    pub(super) fn ui(&mut self, ui: &mut Ui, commands: &mut Vec<Command>) {
         if self.examples.is_empty() {
             self.examples = EXAMPLES.iter().map(Example::model).collect();
         }
@@ -38,11 +34,11 @@ impl StartPage {
             let corner = ui.cursor().min + vec2((window.width() - width) / 2.0, above);
             let column = UiBuilder::new()
                 .max_rect(Rect::from_min_size(corner, vec2(width, window.height())));
-            ui.scope_builder(column, |ui| self.column_ui(ui, view, commands));
+            ui.scope_builder(column, |ui| self.column_ui(ui, commands));
         });
     }
 
-    fn column_ui(&self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    fn column_ui(&self, ui: &mut Ui, commands: &mut Vec<Command>) {
         ui.spacing_mut().item_spacing.y = 8.0;
         ui.label(
             RichText::new("Find the settings that keep your system up").font(bold(Size::Display)),
@@ -61,47 +57,7 @@ impl StartPage {
                 commands.push(Command::OpenExample(EXAMPLES[place]));
             }
         }
-        let is_listed = |recent: &Recent| matches!(&recent.source, Source::Folder(folder) if view.results.listed.contains_key(folder));
-        let runs = Vec::from_iter(
-            view.recent
-                .iter()
-                .enumerate()
-                .filter(|(_, recent)| !recent.title.is_empty() && !is_listed(recent)),
-        );
-        if !runs.is_empty() {
-            heading(ui, "Recent runs");
-        }
-        for (place, recent) in runs {
-            if ui.add(Link::new(format!("{}  ·  {}", recent.title, recent.figures))).clicked() {
-                commands.push(Command::RunAgain(place));
-            }
-        }
-        folders_ui(ui, view, commands);
     }
-}
-
-/// The results that are not among the recent ones, such as those of the command.
-fn folders_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
-    let is_recent = |folder: &&PathBuf| {
-        view.recent
-            .iter()
-            .any(|recent| matches!(&recent.source, Source::Folder(known) if known == *folder))
-    };
-    let mut others = view.folders.iter().filter(|folder| !is_recent(folder)).peekable();
-    if others.peek().is_none() {
-        return;
-    }
-
-    heading(ui, "In your results folder");
-    ui.horizontal_wrapped(|ui| {
-        ui.spacing_mut().item_spacing.x = 2.0 * GAP;
-        for folder in others {
-            let name = folder.file_name().unwrap_or_default().to_string_lossy();
-            if ui.link(name).on_hover_text(folder.display().to_string()).clicked() {
-                commands.push(Command::Open(folder.clone()));
-            }
-        }
-    });
 }
 
 fn heading(ui: &mut Ui, text: &str) {

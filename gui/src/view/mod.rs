@@ -40,6 +40,7 @@ use editing::Key;
 use exchange::{Exported, Imported};
 use graph::Selection;
 use hms_inputs::Inputs;
+use hms_lab::folders::FolderKind;
 use hms_machine::{Instant, NodeId};
 use hms_search::Request;
 use hms_search::folder::StoredChange;
@@ -89,7 +90,7 @@ pub struct View {
     pub is_paused: bool,
     /// Its results so far, or those that were opened.
     pub optimization: Option<Arc<Optimization>>,
-    /// Whether Optimize shows the evolution of a search that has ended, in place of its result.
+    /// Whether the page of a search that has ended shows its evolution, in place of its result.
     pub shows_evolution: bool,
     /// The page Results.
     pub results: results::Results,
@@ -120,7 +121,7 @@ pub struct View {
     /// Recent runs, newest first, those of earlier starts included.
     pub recent: Vec<Recent>,
     /// The runs and sweeps among the results, newest first, whoever has written them.
-    pub folders: Vec<PathBuf>,
+    pub folders: Vec<(PathBuf, FolderKind)>,
     /// The selected incident.
     pub incident: Option<usize>,
     /// The selected instant.
@@ -245,9 +246,13 @@ impl View {
         })
     }
 
-    /// Whether the Optimize page is about a campaign, and not about the model.
-    pub fn shows_campaign(&self) -> bool {
-        self.study.is_some() || self.optimization.as_ref().is_some_and(|search| search.is_campaign)
+    /// Whether a search runs, or the shown one is of the open campaign or else of the model.
+    pub fn has_own_search(&self) -> bool {
+        let is_own = |search: &Arc<Optimization>| match &self.study {
+            Some(study) => study.folder == search.search.folder,
+            None => !search.is_campaign && !self.is_optimization_stale(),
+        };
+        self.optimizing.is_some() || self.optimization.as_ref().is_some_and(is_own)
     }
 
     /// Puts the shown search aside.
@@ -299,10 +304,15 @@ impl View {
         let Some(search) = self.optimization.as_ref().filter(|search| !search.is_campaign) else {
             return false;
         };
-        let Some(searched) = &search.inputs else { return true };
-        let Some(drafted) = &self.drafts.inputs else { return true };
-        searched.scenario_text() != drafted.scenario_text()
-            || searched.stack_text() != drafted.stack_text()
+        !search.inputs.as_ref().is_some_and(|searched| self.is_model(searched))
+    }
+
+    /// Whether some inputs have the texts of the model. The seed does not count.
+    pub fn is_model(&self, inputs: &Inputs) -> bool {
+        self.drafts.inputs.as_ref().is_some_and(|drafted| {
+            inputs.scenario_text() == drafted.scenario_text()
+                && inputs.stack_text() == drafted.stack_text()
+        })
     }
 
     /// The shown run in one sentence.

@@ -3,20 +3,22 @@
 /// What fills the window.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Page {
-    /// Examples, import and recent work.
+    /// Examples and import.
     #[default]
     Start,
     /// The first step: the services and their settings.
     Model,
     /// The second step: a run.
     Simulate,
-    /// The third step: a search for better settings.
+    /// The third step: the form of a search for better settings.
     Optimize,
+    /// The result of a search, or its progress.
+    Search,
     /// The last step: the changes as a patch.
     Export,
     /// Sweeps.
     Experiments,
-    /// All searches, and the charts of the ticked ones.
+    /// All searches, sweeps and runs, and the charts of the ticked searches.
     Results,
 }
 
@@ -31,6 +33,7 @@ impl Page {
             Page::Model => "Model",
             Page::Simulate => "Simulate",
             Page::Optimize => "Optimize",
+            Page::Search => "Result",
             Page::Export => "Export",
             Page::Experiments => "Experiments",
             Page::Results => "Results",

@@ -89,6 +89,11 @@ impl Recent {
         Some(Recent { title, figures, source, configuration: None })
     }
 
+    /// Whether it is a sweep.
+    pub fn is_sweep(&self) -> bool {
+        self.figures == "experiment"
+    }
+
     fn bytes(&self) -> usize {
         match &self.source {
             Source::Folder(_) => 0,

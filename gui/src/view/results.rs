@@ -306,6 +306,9 @@ impl Results {
         match &ranking[..] {
             [] => "None of these searches has ended.".to_owned(),
             [(name, percent)] => format!("{name}: {}.", figure(percent)),
+            [(name, percent), (second, next), ..] if percent.round() == next.round() => {
+                format!("{name} and {second} are equal: {}.", figure(percent))
+            }
             [(name, percent), (second, next), ..] => {
                 let wins = if *all > 1 {
                     format!(" It is ahead on {won} of {all} search seeds.")

@@ -71,6 +71,19 @@ pub fn note(ui: &mut Ui, note: &str) {
     }
 }
 
+/// Writes the caption of a figure at the bottom of a card, and returns the `Ui` of the rest. Beyond
+/// three lines, the pointer shows it.
+pub fn caption(ui: &mut Ui, text: &str) -> Ui {
+    let area = ui.available_rect_before_wrap();
+    let color = Colors::of(ui).weak;
+    let mut job = LayoutJob::simple(format!("{text}."), regular(Size::Small), color, area.width());
+    job.wrap.max_rows = 3;
+    let galley = ui.painter().layout_job(job);
+    let (rest, foot) = area.split_top_bottom_at_y(area.bottom() - galley.size().y);
+    region(ui, foot, "caption").label(galley);
+    region(ui, rest.with_max_y(rest.bottom() - 6.0), "figure")
+}
+
 /// Says that there is nothing to show, and what to do about it.
 pub fn absence(ui: &mut Ui, text: &str) {
     ui.add_space(GAP);

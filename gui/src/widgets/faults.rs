@@ -1,83 +1,54 @@
-//! Recovery from each named fault, as a row of small charts.
+//! The recovery from all faults, or from those of one name, in one chart.
 
-use egui::accesskit::Role;
-use egui::{Label, Rect, RichText, ScrollArea, Ui, WidgetInfo, vec2};
+use egui::{ComboBox, Label, Ui};
 use hms_machine::format::compact;
 use hms_search::charts::OfFault;
 
-use super::card::{region, small};
+use super::card::{caption, small};
 use super::chart::{Frame, Shown, chart_ui};
-use super::{curves, legend};
 use crate::command::Command;
-use crate::theme::{Colors, GAP, Size, bold};
+use crate::theme::{Colors, Size, bold};
 
-/// With narrower charts, the row scrolls.
-const WIDTH_MIN: f32 = 215.0;
-
-/// The names of the curves, which all charts have in common.
-pub fn legend_ui(ui: &mut Ui, faults: &[OfFault]) {
-    for chart in faults.iter().take(1).map(|fault| &fault.chart) {
-        for (curve, color) in chart.curves.iter().zip(curves::colors_of(ui, chart)) {
-            legend::entry(ui, &curve.name, legend::patch(color));
-        }
-    }
-}
-
-/// Draws into the rest of `ui`. If faults `can_open`, returns the one whose name was clicked.
-pub fn faults_ui<'a>(
+/// Draws a menu of the faults and the chart of the chosen one into the rest of `ui`. `beside` adds to
+/// the row of the menu.
+pub fn faults_ui(
     ui: &mut Ui,
-    faults: &'a [OfFault],
-    can_open: bool,
+    faults: &[OfFault],
     commands: &mut Vec<Command>,
-) -> Option<&'a str> {
-    let area = ui.available_rect_before_wrap();
-    let pitch = ((area.width() + GAP) / faults.len() as f32).max(WIDTH_MIN);
-    let mut row = |ui: &mut Ui| {
-        let (_, row) =
-            ui.allocate_space(vec2(pitch * faults.len() as f32 - GAP, ui.available_height()));
-        let mut opened = None;
-        for (place, fault) in faults.iter().enumerate() {
-            let rect = Rect::from_min_size(
-                row.min + vec2(pitch * place as f32, 0.0),
-                vec2(pitch - GAP, row.height()),
-            );
-            if ui.is_rect_visible(rect.expand(pitch))
-                && fault_ui(&mut region(ui, rect, &fault.name), fault, can_open, commands)
-            {
-                opened = Some(fault.name.as_str());
-            }
-        }
-        opened
+    beside: impl FnOnce(&mut Ui, &OfFault, &mut Vec<Command>),
+) {
+    let memory = ui.make_persistent_id("chosen fault");
+    let mut chosen: Option<String> = ui.data(|data| data.get_temp(memory)).flatten();
+    let Some(fault) = faults.iter().find(|fault| fault.name == chosen).or(faults.first()) else {
+        return;
     };
-    if pitch > WIDTH_MIN { row(ui) } else { ScrollArea::horizontal().show(ui, row).inner }
+
+    ui.horizontal(|ui| {
+        let label = ui.weak("Fault");
+        ui.scope(|ui| {
+            ui.set_max_width(0.6 * ui.available_width());
+            let menu = ComboBox::new("fault", "").selected_text(name_of(fault)).truncate();
+            let menu = menu.show_ui(ui, |ui| {
+                for other in faults {
+                    let entry = format!("{}: {}", name_of(other), other.means);
+                    ui.selectable_value(&mut chosen, other.name.clone(), entry);
+                }
+            });
+            menu.response.labelled_by(label.id);
+        });
+        beside(ui, fault, commands);
+        if fault.is_slower {
+            let remark = small("slower").font(bold(Size::Small)).color(Colors::of(ui).warn);
+            ui.add(Label::new(remark).truncate());
+        }
+    });
+    ui.data_mut(|data| data.insert_temp(memory, chosen));
+
+    let share = |share: f64| format!("{} %", compact(share));
+    let shown = Shown { frame: Frame::Legend, ..Shown::new("Recovery chart", &share) };
+    chart_ui(&mut caption(ui, &fault.chart.subtitle), &fault.chart, shown, commands);
 }
 
-fn fault_ui(ui: &mut Ui, fault: &OfFault, can_open: bool, commands: &mut Vec<Command>) -> bool {
-    ui.spacing_mut().item_spacing.y = 0.0;
-    ui.spacing_mut().interact_size.y = 16.0;
-    ui.style_mut().wrap_mode = Some(egui::TextWrapMode::Truncate);
-    let name = RichText::new(&fault.name).font(bold(Size::Small));
-    let mut means = small(&fault.means);
-    if fault.is_slower {
-        means = means.font(bold(Size::Small)).color(Colors::of(ui).warn);
-    }
-
-    let title = ui.horizontal(|ui| {
-        let name = if can_open { ui.link(name) } else { ui.label(name) };
-        ui.add(Label::new(means));
-        name
-    });
-    let share = |share: f64| format!("{} %", compact(share));
-    let shown = Shown { frame: Frame::Bare, ..Shown::new(&fault.chart.title, &share) };
-    let chart = chart_ui(ui, &fault.chart, shown, commands).response;
-    if chart.gained_focus() || title.inner.gained_focus() {
-        chart.scroll_to_me(None);
-    }
-
-    can_open && {
-        title.inner.widget_info(|| {
-            WidgetInfo::labeled(Role::Button, true, format!("Open one of: {}", fault.name))
-        });
-        title.inner.on_hover_text("Click to see a typical fault, before and after.").clicked()
-    }
+fn name_of(fault: &OfFault) -> &str {
+    fault.name.as_deref().unwrap_or("all faults")
 }

@@ -3,7 +3,7 @@
 use egui::{Button, Response, Ui, vec2};
 use hms_search::{Variant, about_algorithm, algorithms};
 
-use super::card::{labeled, small};
+use super::card::{labeled, small, tick};
 
 /// The width of a field.
 pub const FIELD_WIDTH: f32 = 116.0;
@@ -49,6 +49,19 @@ pub fn algorithm_ui(ui: &mut Ui, method: &mut Variant, objectives: usize) {
             others.for_each(|name| entry(ui, name, ""));
         });
     });
+}
+
+/// The switch that turns HMS's additions to a published algorithm off.
+pub fn as_published_ui(ui: &mut Ui, method: &mut Variant) {
+    let state = method.is_as_published();
+    let is_on = state == Some(true);
+    let switch = ui
+        .add_enabled(state.is_some(), |ui: &mut Ui| tick(ui, is_on, "As published"))
+        .on_hover_text("Without races, prices, polishing and the gate, which HMS adds.")
+        .on_disabled_hover_text("This algorithm is HMS's own. Choose another, such as nsga2.");
+    if switch.clicked() {
+        method.set_as_published(!is_on);
+    }
 }
 
 /// What a method has under the key of an operator, in a few words.

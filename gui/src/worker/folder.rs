@@ -29,10 +29,7 @@ pub fn holds_results(folder: &Path) -> bool {
         || Table::ALL.iter().any(|table| folder.join(table.file()).exists())
 }
 
-/// The start page has room for about so many folders.
-const FOLDERS_MAX: usize = 12;
-
-/// Lists the newest folders of runs and sweeps within `parent`.
+/// Lists the folders of runs and sweeps within `parent`, the newest first.
 pub fn list_results(desk: &Desk, parent: &Path) {
     let entries = fs::read_dir(parent).into_iter().flatten().flatten();
     // `latest` is a link to one of the others.
@@ -43,11 +40,14 @@ pub fn list_results(desk: &Desk, parent: &Path) {
     });
 
     let paths = folders.iter().filter_map(|entry| std::path::absolute(entry.path()).ok());
-    let is_no_search =
-        |path: &PathBuf| matches!(FolderKind::of(path), FolderKind::Run | FolderKind::Sweep);
-    desk.report(Report::Folders(
-        paths.filter(is_no_search).filter(|path| holds_results(path)).take(FOLDERS_MAX).collect(),
-    ));
+    let kinds = paths.filter(|path| holds_results(path)).map(|path| {
+        let kind = FolderKind::of(&path);
+        (path, kind)
+    });
+    let is_no_search = |(path, kind): &(PathBuf, FolderKind)| {
+        matches!(kind, FolderKind::Run | FolderKind::Sweep) && !Search::is_in(path)
+    };
+    desk.report(Report::Folders(kinds.filter(is_no_search).collect()));
 }
 
 /// Opens a results folder, or the folder of which the manifest was given.

@@ -83,7 +83,7 @@ pub enum Report {
     /// The file of that script may have changed.
     ScriptChanged,
     /// The folders among the results were listed.
-    Folders(Vec<PathBuf>),
+    Folders(Vec<(PathBuf, hms_lab::folders::FolderKind)>),
     /// This job has judged remedies.
     Fixed(u64, Box<Fixed>),
     /// Stack files, scenarios and campaigns were found.

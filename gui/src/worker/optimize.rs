@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use hms_inputs::Inputs;
 use hms_lab::evolve::{Options, Start, scenario};
-use hms_search::{Gene, Launch, Phase, Pick, Request, SearchError, SearchPlan};
+use hms_search::{Gene, Launch, NextStep, Phase, Pick, Request, SearchError, SearchPlan};
 
 use super::{Desk, Report};
 use crate::view::optimization::{Optimization, Plan, Progress};
@@ -53,13 +53,23 @@ pub fn plan(
         plan.components.sort_by_key(|(_, name)| *name);
         plan.components.dedup();
     }
-    match SearchPlan::new(inputs, baseline, request) {
-        Ok(problem) => {
-            plan.objectives = problem.objectives().to_vec();
-            plan.genes = problem.genes().iter().map(|gene| gene.setting.group()).collect();
-            plan.search_trials = problem.search_trials;
-            plan.trials = problem.expected_trials();
+    // A mistake in a constraint leaves the rest of the form as it is.
+    let unconstrained = Request { constraints: Vec::new(), ..request.clone() };
+    let planned = SearchPlan::new(inputs, baseline, &unconstrained).and_then(|problem| {
+        plan.objectives = problem.objectives().to_vec();
+        plan.genes = problem.genes().iter().map(|gene| gene.setting.group()).collect();
+        plan.search_trials = problem.search_trials;
+        let is_bare =
+            |step: &NextStep| matches!(step, NextStep::TryMesh { has_retries: false, .. });
+        plan.lacks_policies = problem.next_steps().iter().any(is_bare);
+        if request.constraints.is_empty() {
+            Ok(problem)
+        } else {
+            SearchPlan::new(inputs, baseline, request)
         }
+    });
+    match planned {
+        Ok(problem) => plan.trials = problem.expected_trials(),
         Err(error) => refuse(desk, &error),
     }
     desk.report(Report::Planned(desk.job, plan.clone()));
@@ -82,10 +92,7 @@ fn refuse(desk: &Desk, error: &SearchError) {
 /// Reports what the folder of a search holds, if a generation is complete.
 pub(super) fn read(desk: &Desk, folder: &Path, inputs: Option<&Inputs>) {
     if Search::is_in(folder) {
-        match Optimization::read(folder, inputs) {
-            Ok(read) => desk.report(Report::Optimized(desk.job, Arc::new(read))),
-            Err(error) => desk.show_failure(&*error),
-        }
+        desk.report(Report::Optimized(desk.job, Arc::new(Optimization::read(folder, inputs))));
     }
 }
 

@@ -63,7 +63,7 @@ pub fn list_searches(desk: &Desk, parent: &Path, elsewhere: &[PathBuf]) {
 pub fn read_searches(desk: &Desk, all: Vec<Listed>) {
     let read = |search: Listed| match Searched::read(&search) {
         Ok(searched) => (search, searched),
-        // Campaigns of the first releases have other tables, which Optimize reads.
+        // Campaigns of the first releases have other tables, which the page of a search reads.
         Err(_) if !hms_search::folder::is_in(&search.folder) => (search, None),
         Err(error) => (Listed { state: State::Damaged(error.to_string()), ..search }, None),
     };

@@ -145,19 +145,8 @@ fn a_results_folder_that_was_cut_off_anywhere_is_refused_by_the_name_of_the_file
 }
 
 #[test]
-fn a_search_or_campaign_that_was_cut_off_is_refused_by_the_name_of_the_file() {
-    let (_guard, path) = folder();
-    crate::ui::fresh::write_search(&path);
+fn a_sweep_that_was_cut_off_is_refused_by_the_name_of_the_file() {
     let mut bench = bench();
-    for name in ["history.parquet", "generations.parquet", "answer.json"] {
-        let bytes = std::fs::read(path.join(name)).unwrap();
-        std::fs::write(path.join(name), &bytes[..bytes.len() / 2]).unwrap();
-        bench.state_mut().view.messages.clear();
-        bench.state_mut().want(Command::Open(path.clone()));
-        shows_error(&mut bench, name);
-        std::fs::write(path.join(name), &bytes).unwrap();
-    }
-    assert!(bench.state().view.search.is_none());
     let sweep = crate::ui::fresh::sweep();
     let campaign = sweep.path().join("sweep");
     std::fs::write(campaign.join("configurations.parquet"), "PAR1 and no more").unwrap();

@@ -62,10 +62,37 @@ pub(crate) fn new_user() -> (tempfile::TempDir, Bench) {
     (guard, window(App::new(Options { results, exports, ..Options::default() })))
 }
 
-/// Clicks with the pointer, and waits until all work that this starts is done.
+/// Clicks with the pointer, and waits until all work that this starts is done. It scrolls to a control
+/// that is beyond the window.
 pub(crate) fn click(bench: &mut Bench, label: &str) {
+    let control = bench.get_by_label(label);
+    if !bench.ctx.content_rect().shrink(20.0).contains(control.rect().center()) {
+        control.scroll_to_me();
+        bench.run_steps(ANIMATION);
+    }
     bench.get_by_label(label).click();
     settle(bench);
+}
+
+/// Chooses an entry below a heading of the menu that saves charts and tables.
+pub(crate) fn save_by_menu(bench: &mut Bench, heading: &str, entry: &str) {
+    click(bench, "Save charts and tables");
+    bench.get_by_label_contains(heading).click();
+    settle(bench);
+    bench.get_by_role_and_label(Role::Button, entry).click();
+    settle(bench);
+}
+
+/// The text that a click on a control puts on the clipboard.
+pub(crate) fn copied_by(bench: &mut Bench, label: &str) -> String {
+    bench.get_by_label(label).click_accesskit();
+    bench.step();
+    let copied = bench.output().platform_output.commands.iter().find_map(|command| match command {
+        egui::OutputCommand::CopyText(text) => Some(text.clone()),
+        _ => None,
+    });
+    settle(bench);
+    copied.expect("it copies a text")
 }
 
 /// Makes the next search a short one, without a stress test.

@@ -50,12 +50,13 @@ fn a_chart_gives_values_zooms_and_saves_what_it_shows_at_a_chosen_size() {
     bench.get_by_label_contains("best candidate so far: ");
 
     let (unit, delta) = (MouseWheelUnit::Point, vec2(0.0, 60.0));
+    // The page scrolls, so the wheel needs Ctrl.
     bench.event(Event::MouseWheel {
         source: egui::MouseWheelSource::Trackpad,
         unit,
         delta,
         phase: TouchPhase::Move,
-        modifiers: Modifiers::NONE,
+        modifiers: Modifiers::COMMAND,
     });
     bench.run_steps(4);
     click(&mut bench, "Show all");
@@ -87,21 +88,48 @@ fn a_chart_gives_values_zooms_and_saves_what_it_shows_at_a_chosen_size() {
 
 #[test]
 fn each_fault_has_its_curves_up_to_the_longest_time_and_the_price_is_marked() {
-    let (_folder, bench) = result(|recovery| {
+    let (_folder, mut bench) = result(|recovery| {
         let faults = recovery["optimized"].as_array_mut().unwrap();
         let last = faults.iter_mut().rfind(|fault| fault["name"] == "the process dies").unwrap();
         last["time_to_restore"] = 400.0.into();
         last["phases"] = serde_json::json!([0.0, 0.0, 400.0]);
     });
 
-    let faults = &bench.state().view.optimization.as_ref().unwrap().faults[0];
+    let faults = &bench.state().view.optimization.as_ref().unwrap().faults[0][1..];
     let ends = Vec::from_iter(
         faults.iter().map(|fault| (fault.is_slower, *fault.chart.curves[0].points.last().unwrap())),
     );
     assert!(!ends[0].0 && ends[1] == (true, [400.0, 100.0]), "{ends:?}");
-    bench.get_by_label_contains("The price: Mean time to restore service (the process dies): ");
-    bench.get_by_label_contains(", slower");
-    assert!(
-        bench.get_by_label("Time to restore service (its host crashes)").rect().height() > 110.0
-    );
+    bench.get_by_label_contains("Mean time to restore service (the process dies): ");
+    bench.get_by_role(egui::accesskit::Role::ComboBox).click();
+    settle(&mut bench);
+    bench.get_by_label_contains(", slower").click();
+    settle(&mut bench);
+    bench.get_by_label("slower");
+    bench.get_by_label("optimized: 40 of 40 restored");
+}
+
+#[test]
+fn a_fault_that_never_ended_is_counted_in_curve_price_and_phases() {
+    let (_folder, bench) = result(|recovery| {
+        for side in ["baseline", "optimized"] {
+            let faults = recovery[side].as_array_mut().unwrap();
+            for (position, fault) in faults.iter_mut().enumerate() {
+                fault["is_censored"] = (position >= 4).into();
+            }
+        }
+    });
+    bench.get_by_label("optimized: 4 of 80 restored");
+    bench.get_by_label_contains("after 76 of 80 faults with your settings, and after 76 optimized");
+
+    let search = bench.state().view.optimization.as_ref().unwrap();
+    let bars = hms_search::charts::phases(search.recovery().unwrap()).unwrap().bars;
+    assert_eq!(bars[1].0, "after (38 of 40 never restored)");
+
+    // Wilson's interval of 4 in 80, and an axis that does not end with the curves.
+    let chart = &search.faults[0][0].chart;
+    let [low, high] = *chart.curves[0].interval.last().unwrap();
+    assert!((low - 1.96).abs() < 0.01 && (high - 12.16).abs() < 0.01, "{low} {high}");
+    assert_eq!(chart.curves.last().unwrap().points[0], [0.0, 100.0]);
+    assert_eq!(chart.sheet().rows(), 160);
 }

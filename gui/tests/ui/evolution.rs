@@ -174,7 +174,8 @@ fn a_search_is_started_paused_stopped_and_resumed() {
     click(&mut bench, "Stop");
     click(&mut bench, "Continue optimization");
     assert_eq!((search(&bench).is_finished(), search(&bench).generations.rows), (true, 3));
-    bench.state_mut().want(Command::OptimizeAgain);
+    click(&mut bench, "Search again…");
+    bench.state_mut().want(Command::Optimize);
     assert!(bench.state().view.optimization.is_none(), "it was that of the search before");
     settle(&mut bench);
     assert!(search(&bench).is_finished());

@@ -123,10 +123,12 @@ fn a_run_names_its_episode_and_offers_another() {
 fn a_single_replica_is_a_weak_point_that_leads_to_its_field() {
     let (_folder, mut bench) = imported(&[("spans.json", &traces())]);
     limit_trials(&mut bench, 20);
-    for button in ["3 Optimize", "Start optimization", "Weak points"] {
+    for button in ["3 Optimize", "Start optimization"] {
         click(&mut bench, button);
     }
     bench.get_by_label_contains("store has one replica");
-    click(&mut bench, "Edit store");
+    // The values to measure stand above the weak points, and lead there too.
+    bench.get_all_by_label("Edit store").last().unwrap().click_accesskit();
+    crate::ui::bench::settle(&mut bench);
     bench.get_by_role_and_label(Role::TextInput, "Replicas");
 }

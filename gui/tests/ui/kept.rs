@@ -2,10 +2,9 @@
 
 use crate::app::{App, Options};
 use crate::command::{Command, Draft};
-use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
 
-use crate::ui::bench::{SCENARIO, bench, click, press, settle, window};
+use crate::ui::bench::{SCENARIO, bench, click, save_by_menu, settle, window};
 
 #[test]
 fn what_was_edited_is_there_again_at_the_next_start() {
@@ -63,7 +62,7 @@ fn the_state_of_release_0_6_with_its_layout_of_panels_loses_nothing_else() {
 }
 
 #[test]
-fn the_start_page_offers_what_the_command_has_written_and_its_incidents_export_with_their_seed() {
+fn results_offers_what_the_command_has_written_and_its_incidents_export_with_their_seed() {
     let (folder, mut bench) = crate::ui::bench::new_user();
     let seed = hms_machine::Seed(u64::MAX);
     let inputs =
@@ -73,10 +72,10 @@ fn the_start_page_offers_what_the_command_has_written_and_its_incidents_export_w
     hms_lab::run::run(&inputs.unwrap(), &options, &|_| {}, &|| false).unwrap();
 
     settle(&mut bench);
-    for label in ["HMS", "by-command", "4 Export"] {
+    for label in ["HMS", "Results", "by-command", "4 Export"] {
         click(&mut bench, label);
     }
-    press(&mut bench, Role::Button, "Save incidents of the run as CSV");
+    save_by_menu(&mut bench, "Tables as CSV", "Incidents of the run");
 
     let table = std::fs::read_to_string(folder.path().join("incidents.csv")).unwrap();
     let rows: Vec<&str> = table.lines().collect();

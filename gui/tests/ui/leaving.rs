@@ -41,6 +41,7 @@ fn a_recent_run_is_had_again_after_a_restart_as_it_was() {
         .with_size([1280.0, 800.0])
         .build_ui_state(|ui, app: &mut App| app.frame(ui), app);
     again.run_steps(3);
+    crate::ui::bench::click(&mut again, "Results");
     again.get_by_label_contains("small seed 1").click();
     again.step();
     until(&mut again, "the run", |app| !app.view.runs.is_empty() && !app.is_busy());

@@ -30,5 +30,6 @@ mod replay;
 mod results;
 mod risks;
 mod scenario_form;
+mod search_page;
 mod seeds;
 mod simulate;

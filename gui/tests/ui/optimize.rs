@@ -1,17 +1,20 @@
-//! The Optimize page with HMS's own stack: its form, its front, its changes and its export.
+//! Searches with HMS's own stack: its form, its front, its changes and its export.
 
 use crate::app::{App, Options};
 use crate::command::Command;
 use crate::view::optimization::Optimization;
 use egui::accesskit::Role;
-use egui_kittest::kittest::Queryable;
-use hms_search::RESULT_FILE;
+use egui_kittest::kittest::{NodeT, Queryable};
+use hms_lab::evolve;
+use hms_machine::format::grouped;
 use hms_search::folder::{StoredResult, with_overrides};
+use hms_search::{Finding, Launch, RESULT_FILE, SearchPlan};
 
 use crate::ui::bench::{
-    Bench, at_the_moment, click, limit_trials, new_user, press, settle, until, window,
+    Bench, at_the_moment, click, copied_by, limit_trials, new_user, press, settle, window,
 };
-use crate::ui::results::open;
+use crate::ui::editing::enter;
+use crate::ui::results::{open, search_into};
 
 pub(crate) fn self_healing() -> (tempfile::TempDir, Bench) {
     let (folder, mut bench) = new_user();
@@ -96,7 +99,7 @@ fn a_point_of_the_front_is_confirmed_without_a_change_and_then_run_and_exported(
     assert!(saved.unwrap() == stack);
 
     let search = view.search.as_ref().unwrap();
-    let is_green = || Optimization::read(&search.folder, None).unwrap().outcome.unwrap().is_good;
+    let is_green = || Optimization::read(&search.folder, None).outcome.unwrap().is_good;
     assert!(is_green());
     let file = search.folder.join(RESULT_FILE);
     let text = std::fs::read_to_string(&file).unwrap();
@@ -110,11 +113,18 @@ fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
     bench.state_mut().view.request.genes = vec!["supervisor.probe_failures".to_owned()];
     limit_trials(&mut bench, 60);
     let request = bench.state().view.request.clone();
-    bench.get_by_label("Start optimization").click();
-    until(&mut bench, "its first tables", |app| app.view.optimization.is_some());
+
+    // It stops itself at its first tables, since a click on Stop could come after its end.
+    let search = folder.path().join("results/self-healing-evolved");
+    let model = bench.state().view.drafts.inputs.clone().unwrap();
+    let plan = SearchPlan::new(&model, "full", &request).unwrap();
+    let options = evolve::Options { out: Some(search.clone()), ..Default::default() };
+    let has_tables = || search.join(hms_search::HISTORY).is_file();
+    evolve::scenario::run(&plan, &options, &|_| {}, &has_tables).unwrap_err();
+    bench.state_mut().want(Command::Open(search.clone()));
+    settle(&mut bench);
     bench.get_by_label("Evolution chart");
     let saved = bench.state().saved().expect("it takes no screenshot");
-    click(&mut bench, "Stop");
 
     let mut bench = window(App::from_saved(Options::default(), Some(&saved)));
     settle(&mut bench);
@@ -126,7 +136,6 @@ fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
     bench.get_by_label("self-healing  ·  full");
     assert_eq!(bench.state().view.request, request);
     click(&mut bench, "Continue optimization");
-    let search = folder.path().join("results/self-healing-evolved");
     let faults = hms_results::Columns::read(&search.join(hms_search::FAULTS)).unwrap();
 
     let outcome = bench.state().view.optimization.as_ref().unwrap().outcome.clone().unwrap();
@@ -165,7 +174,7 @@ fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
     assert_eq!(bench.state().view.shown, Some(shown.id));
 
     click(&mut bench, "Back to the result");
-    bench.get_by_label("Time to restore service (the catalog hangs)");
+    bench.get_by_label("Recovery chart");
 }
 
 #[test]
@@ -176,7 +185,9 @@ fn a_search_without_a_change_names_controls_and_draws_no_before_and_after() {
     click(&mut bench, "Start optimization");
     assert!(result(&bench).findings.next_steps.iter().any(|step| step.contains("--genes")));
     bench.get_by_label_contains("Tick more under “May change”");
-    assert!(bench.query_by_label_contains("--").is_none());
+    assert!(bench.query_by_label_contains("--genes all").is_none());
+    let steps = &bench.state().view.optimization.as_ref().unwrap().next_steps;
+    assert!(steps.iter().all(|step| !step.contains("--")), "{steps:?}");
     assert!(bench.query_by_label("Where the time goes").is_none());
 }
 
@@ -189,15 +200,7 @@ fn the_search_of_a_drawn_model_has_a_command_whose_files_are_that_model() {
     }
     limit_trials(&mut bench, 300);
 
-    bench.get_by_label("Copy the command").click_accesskit();
-    bench.step();
-    let copied = bench.output().platform_output.commands.iter().find_map(|command| match command {
-        egui::OutputCommand::CopyText(text) => Some(text.clone()),
-        _ => None,
-    });
-    settle(&mut bench);
-
-    let copied = copied.unwrap();
+    let copied = copied_by(&mut bench, "Copy the command");
     let words: Vec<&str> = copied.split(' ').collect();
     let ["hms", "evolve", scenario, "--stack", stack, ..] = words[..] else { panic!("{copied}") };
     assert!(copied.contains(" --trials 300") && copied.ends_with(" --seed 1"), "{copied}");
@@ -239,7 +242,86 @@ fn a_search_shows_its_baseline_and_a_first_candidate_before_its_first_generation
     at_the_moment(&mut bench, has_tables, |bench| {
         let first = bench.state().view.optimization.clone().unwrap();
         bench.get_by_label_contains("Trying the rules by hand first, such as “");
+        for chart in ["Convergence chart", "Evolution chart"] {
+            bench.get_by_label(chart);
+        }
         assert_eq!(first.family.as_ref().unwrap().evolution.generations, 0);
     });
     click(&mut bench, "Stop");
+}
+
+/// Chooses an entry of the menu of algorithms.
+fn choose_algorithm(bench: &mut Bench, name: &str) {
+    press(bench, Role::Button, "Algorithm");
+    let is_it = |node: &egui_kittest::kittest::AccessKitNode<'_>| {
+        node.role() == Role::Button && node.label().is_some_and(|label| label.starts_with(name))
+    };
+    bench.get_by(is_it).click();
+    settle(bench);
+}
+
+#[test]
+fn the_form_has_one_count_of_search_trials_and_says_what_comes_on_top() {
+    let (_folder, bench) = self_healing();
+    let plan = &bench.state().view.plan;
+    let checks = grouped((plan.trials - plan.search_trials).next_multiple_of(100));
+    bench.get_by_label_contains(&format!(
+        "Checking the winner adds about {checks} trials. In all: "
+    ));
+    assert!(bench.query_by_label_contains(&grouped(plan.trials)).is_none());
+    assert!(bench.query_by_label_contains("it may find no gain").is_none());
+}
+
+#[test]
+fn the_form_runs_an_algorithm_as_published_and_with_a_constraint() {
+    let (folder, mut bench) = new_user();
+    let shop = folder.path().join("shop");
+    search_into(&shop);
+    bench.state_mut().want(Command::Open(shop));
+    settle(&mut bench);
+    click(&mut bench, "Search again…");
+
+    choose_algorithm(&mut bench, "guided");
+    assert!(bench.get_by_label("As published").accesskit_node().is_disabled());
+    choose_algorithm(&mut bench, "nsga2");
+    click(&mut bench, "As published");
+    assert!(bench.state().view.request.flags().contains(" --search as_published=true"));
+
+    enter(&mut bench, "Constraints", "client_los <= 0.5");
+    bench.get_by_label_contains("There is no objective `client_los`");
+    enter(&mut bench, "Constraints", "client_loss <= 0");
+    click(&mut bench, "Start optimization");
+    let result = result(&bench);
+    assert_eq!(result.verdict.finding, Finding::Infeasible, "{:?}", result.verdict);
+    bench.get_by_label_contains("Infeasible: ");
+    bench.get_by_label("Constraint: client_loss <= 0");
+    assert!(result.findings.notes.iter().any(|note| note.contains("as published")));
+
+    // The folder has the request, so its command repeats it and its form comes back.
+    let request = bench.state().view.request.clone();
+    let search = bench.state().view.search.as_ref().unwrap().folder.clone();
+    assert!(Launch::read(&search).unwrap().unwrap().plan().unwrap().is_in(&search));
+    bench.state_mut().view.request = Default::default();
+    click(&mut bench, "Search again…");
+    assert_eq!(bench.state().view.request, request);
+}
+
+#[test]
+fn a_drawn_system_gets_the_advice_before_its_search_and_then_gains() {
+    let (_folder, mut bench) = new_user();
+    settle(&mut bench);
+    for button in ["Draw a system", "Service frontend", "Add a call", "To a new service"] {
+        click(&mut bench, button);
+    }
+    for button in ["Inject a fault", "One of its hosts crashes", "3 Optimize"] {
+        click(&mut bench, button);
+    }
+    bench.get_by_label_contains("“kubernetes” has no timeouts or retries that a search can change");
+
+    click(&mut bench, "Start from istio, a service mesh");
+    assert!(bench.query_by_label_contains("it may find no gain").is_none());
+    limit_trials(&mut bench, 60);
+    click(&mut bench, "Start optimization");
+    let verdict = result(&bench).verdict;
+    assert!(verdict.finding.is_confirmed(), "{verdict:?}");
 }

@@ -6,15 +6,15 @@ use std::path::Path;
 
 use crate::command::Command;
 use crate::view::page::{Page, Tab};
-use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
 use hms_inputs::{Inputs, Paths};
 use hms_lab::evolve::{Options, scenario};
 use hms_machine::Seed;
 use hms_search::{SearchPlan, percent};
 
-use crate::ui::bench::{Bench, click, limit_trials, new_user, press, settle};
+use crate::ui::bench::{Bench, click, limit_trials, new_user, save_by_menu, settle};
 use crate::ui::dropped::drop_on;
+use crate::ui::search_page::assert_reads_like_a_paper;
 
 pub(crate) const RETRY_STORM: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../experiments/scenarios/retry-storm.toml");
@@ -99,9 +99,10 @@ pub(crate) fn optimize_the_retry_storm(
     let result = scenario::run(&plan, &options, &|_| {}, &|| false).unwrap().answer;
     assert!(result.is_confirmed() && result.trials_run == 0, "{result:?}");
     let [_, before, after] = &result.figures()[0];
-    bench.get_by_label_contains(&format!(
-        "error rate from {before} to {after}. Confirmed on 40 held-out seeds"
-    ));
+    let headline = &result.headlines()[0];
+    assert!(headline.contains(&format!("{before} with your settings, {after} optimized")));
+    bench.get_by_label(headline);
+    bench.get_by_label_contains(&result.conclusion());
     for change in &result.changes {
         let values =
             [change.gene.baseline, Some(change.value)].map(|value| change.gene.text(value));
@@ -138,16 +139,19 @@ pub(crate) fn optimize_the_retry_storm(
     bench.get_by_label_contains("This Istio fragment has the changes.");
 
     look(&mut bench, "export");
-    press(&mut bench, Role::Button, "Save candidates as Parquet");
-    press(&mut bench, Role::Button, "Save series of the run as CSV");
-    press(&mut bench, Role::Button, "Save convergence as PNG");
-    for table in ["verdict", "faults"] {
-        press(&mut bench, Role::Button, &format!("Save {table} as Parquet"));
+    save_by_menu(&mut bench, "Tables as Parquet", "Candidates");
+    save_by_menu(&mut bench, "Tables as CSV", "Series of the run");
+    save_by_menu(&mut bench, "Charts", "Convergence…");
+    for button in ["Save as PNG", "Close"] {
+        click(&mut bench, button);
+    }
+    for (entry, table) in [("Verdict", "verdict"), ("Faults", "faults")] {
+        save_by_menu(&mut bench, "Tables as Parquet", entry);
         let [saved, of_command] = [folder.path(), &result.folder]
             .map(|folder| fs::read(folder.join(format!("{table}.parquet"))).unwrap());
         assert!(saved == of_command, "{table}");
     }
-    press(&mut bench, Role::Button, "Save incidents of the run as CSV");
+    save_by_menu(&mut bench, "Tables as CSV", "Incidents of the run");
     let columns =
         Vec::from_iter(hms_results::Table::Incidents.columns().iter().map(|column| column.name))
             .join(",");
@@ -164,7 +168,7 @@ pub(crate) fn optimize_the_retry_storm(
     click(&mut bench, "HMS");
     click(&mut bench, "Results");
     crate::ui::results::open(&mut bench, "retry-storm, guided");
-    bench.get_by_label_contains(&format!("from {before} to {after}"));
+    bench.get_by_label(headline);
     assert_eq!(bench.state().view.drafts.inputs.as_ref().unwrap().run_id(), inputs.run_id());
     bench.get_by_label("What to change");
 
@@ -173,9 +177,7 @@ pub(crate) fn optimize_the_retry_storm(
         click(&mut bench, button);
     }
     bench.get_by_label_contains("This result is not of the present model");
-    for button in ["3 Optimize", "Optimize this model"] {
-        click(&mut bench, button);
-    }
+    click(&mut bench, "3 Optimize");
     bench.get_by_label("Start optimization");
 }
 
@@ -200,9 +202,9 @@ fn dropped_traces_and_settings_become_a_patch_without_typing() {
     let search = bench.state().view.optimization.clone().unwrap();
     let findings = &search.result.as_ref().unwrap().findings;
     let family = findings.family.as_ref().unwrap();
-    bench.get_by_label(&family.range_text().unwrap());
+    bench.get_by_label_contains(&family.range_text().unwrap());
     assert!(bench.query_all_by_label_contains(&findings.changes[0].evidence[0]).next().is_some());
-    click(&mut bench, "By fault");
+    assert_reads_like_a_paper(&mut bench);
     bench.get_by_label_contains(&format!("error rate when {} (", family.by_fault[0].fault));
     click(&mut bench, "Simulate it");
     click(&mut bench, "Another episode");

@@ -176,7 +176,7 @@ fn one_button_evolves_the_parameters_of_the_script_and_no_others() {
     click(&mut bench, "Evolve its parameters");
 
     let view = &bench.state().view;
-    assert_eq!(view.page, Page::Optimize);
+    assert_eq!(view.page, Page::Search);
     assert!(!view.is_optimization_stale());
     let result = view.optimization.as_ref().and_then(|search| search.confirmed());
     let changes = &result.unwrap_or_else(|| panic!("{:?}", view.messages)).findings.changes;

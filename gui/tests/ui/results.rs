@@ -8,6 +8,7 @@ use egui_kittest::kittest::{NodeT, Queryable};
 use hms_inputs::Inputs;
 use hms_lab::evolve::{self, scenario};
 use hms_machine::Seed;
+use hms_results::export::Values;
 use hms_search::charts::Charts;
 use hms_search::listing::State;
 use hms_search::{DATE_FILE, Request, SearchPlan};
@@ -15,6 +16,7 @@ use hms_search::{DATE_FILE, Request, SearchPlan};
 use crate::app::App;
 use crate::command::Command;
 use crate::ui::bench::{Bench, at_the_moment, click, new_user, settle};
+use crate::ui::search_page::assert_plots_are_large_and_labels_apart;
 use crate::view::page::Page;
 
 /// The only replica fails, and later its host. A trial has few requests, so that searches are quick.
@@ -114,7 +116,7 @@ fn a_search_is_found_and_repeated_with_other_populations_and_their_figure_is_sav
     let names =
         Vec::from_iter(together.convergence.curves[..3].iter().map(|curve| curve.name.as_str()));
     assert_eq!(names, ["population 16", "population 4", "population 8"]);
-    assert_eq!((together.winners.len(), together.faults.len()), (11, 2));
+    assert_eq!((together.winners.len(), together.faults.len()), (11, 3));
 
     assert!(results.sentence().contains("% of yours on held-out seeds, against "));
 
@@ -136,6 +138,7 @@ fn a_search_is_found_and_repeated_with_other_populations_and_their_figure_is_sav
         (ends[2], [ends[0], ends[4]])
     );
 
+    assert_plots_are_large_and_labels_apart(&mut bench, &["Convergence chart", "Recovery chart"]);
     for label in ["Save the figure", "Save as SVG", "Save its data", "Close"] {
         click(&mut bench, label);
     }
@@ -144,6 +147,14 @@ fn a_search_is_found_and_repeated_with_other_populations_and_their_figure_is_sav
             fs::read_to_string(folder.path().join(file)).unwrap().contains("population 8"),
             "{file}"
         );
+    }
+
+    // Each winner has one row with the seed of its search, and no position of the layout.
+    let data = fs::read_to_string(folder.path().join("convergence.csv")).unwrap();
+    assert!(data.starts_with("method,search_seed,series,sample,seeds,trials,"), "{data}");
+    for seed in 1..=5 {
+        let row = format!("population 8,{seed},optimized,held_out,40,,");
+        assert_eq!(data.lines().filter(|line| line.starts_with(&row)).count(), 1, "{data}");
     }
 
     bench.get_all_by_label_contains("Winner of population 4").next().unwrap().click_accesskit();
@@ -247,8 +258,65 @@ fn a_comparison_draws_its_searches_while_they_run_and_ends_in_the_figures_of_its
         [3, 3]
     );
 
+    let winners = comparison.charts[1].sheet();
+    assert_eq!(winners.rows(), 6);
+    let seeds = winners.columns.iter().find(|column| column.name == "search_seed").unwrap();
+    let Values::Texts(seeds) = &seeds.values else { panic!("{seeds:?}") };
+    let search = &view.results.listed[&comparison.folder.join("searches/random-2")];
+    assert_eq!(seeds[4], search.seed.map(|seed| seed.to_string()));
+    assert_plots_are_large_and_labels_apart(&mut bench, &["Convergence chart", "Winners chart"]);
+
     bench.get_by_label_contains("Winner of random, search 2").click_accesskit();
     settle(&mut bench);
     bench.get_by_label("Evolution chart");
     assert!(bench.state().view.search.as_ref().unwrap().folder.ends_with("searches/random-2"));
+}
+
+#[test]
+fn a_tie_is_called_equal_and_the_seeds_are_typed_as_they_are_shown() {
+    let (folder, mut bench) = new_user();
+    let results = folder.path().join("results");
+    search_into(&results.join("first"));
+    copy(&results.join("first"), &results.join("second"));
+    let file = results.join("second/method.json");
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace("nsga2", "random")).unwrap();
+    bench.state_mut().want(Command::Go(Page::Results));
+    settle(&mut bench);
+    for row in ["shop, nsga2", "shop, random"] {
+        let is_box = |node: &egui_kittest::Node<'_>| node.accesskit_node().role() == Role::CheckBox;
+        bench.get_all_by_label_contains(row).find(is_box).unwrap().click();
+        settle(&mut bench);
+    }
+    bench.get_by_label_contains("nsga2 and random are equal: error rate at ");
+
+    bench.get_by_role_and_label(Role::SpinButton, "Search seeds").click();
+    bench.run_steps(2);
+    bench.key_press_modifiers(egui::Modifiers::COMMAND, egui::Key::A);
+    bench.event(egui::Event::Text("1 to 3".to_owned()));
+    bench.key_press(egui::Key::Enter);
+    settle(&mut bench);
+    bench.get_by_label("Start 3 searches");
+}
+
+#[test]
+fn sweeps_open_from_the_list_of_searches_and_the_start_page_has_no_list() {
+    let (folder, mut bench) = new_user();
+    let results = folder.path().join("results");
+    search_into(&results.join("shop"));
+    copy(&crate::ui::fresh::sweep().path().join("sweep"), &results.join("heartbeats"));
+    bench.state_mut().want(Command::Go(Page::Start));
+    settle(&mut bench);
+    assert!(bench.query_by_label("heartbeats").is_none());
+
+    click(&mut bench, "Results");
+    bench.get_by_label_contains("Open shop, nsga2");
+    bench.get_by_label("Sweeps");
+    click(&mut bench, "heartbeats");
+    assert_eq!(bench.state().view.page, Page::Experiments);
+    crate::ui::bench::save_by_menu(&mut bench, "Tables as CSV", "Configurations");
+    assert!(folder.path().join("configurations.csv").is_file());
+
+    // It is among the recent ones now, and still listed once.
+    click(&mut bench, "Results");
+    bench.get_by_label("heartbeats");
 }

@@ -1,12 +1,13 @@
-//! The last step: the recommended changes as a patch or a stack file, and data and pictures for saving.
+//! The last step: the recommended changes as a patch or a stack file.
 
-mod data;
+mod menu;
 
 use egui::{Align, ComboBox, Label, Layout, Rect, RichText, ScrollArea, TextStyle, Ui};
 use hms_lab::export::{Outcome, System};
 use hms_machine::format::counted;
 
-use super::{headline, notice, side_width, warn_if_stale};
+pub(super) use self::menu::menu_ui;
+use super::{headline, notice, side_width, warn};
 use crate::command::{Command, Kind};
 use crate::theme::{Colors, GAP};
 use crate::view::View;
@@ -14,12 +15,27 @@ use crate::view::advice;
 use crate::view::exchange::{Exported, title as system_title};
 use crate::view::optimization::Optimization;
 use crate::view::page::Page;
-use crate::widgets::card::{button, card, note, small, split_left, title};
+use crate::widgets::card::{button, card, note, region, small, split_left, title};
+
+/// The room for the menu beside the headline.
+const MENU_WIDTH: f32 = 190.0;
 
 pub(super) fn ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
-    let area = headline(ui, area, &sentence(view));
-    let area = warn_if_stale(ui, area, view);
-    let (main, side) = split_left(area, area.width() - side_width(area) - GAP);
+    let (words, corner) = split_left(area, area.width() - MENU_WIDTH);
+    region(ui, corner, "menu")
+        .with_layout(Layout::top_down(Align::Max), |ui| menu_ui(ui, view, commands));
+    let area = area.with_min_y(headline(ui, words, &sentence(view)).top());
+    let stale = "This result is not of the present model: it was made before your edits, or for \
+        another one.";
+    let area = warn(ui, area, view.is_optimization_stale().then_some(stale).as_slice());
+
+    let mut main = area;
+    if let Some(patch) = view.exported.as_ref().and_then(Exported::patch) {
+        let side;
+        (main, side) = split_left(area, area.width() - side_width(area) - GAP);
+        let list = ScrollArea::vertical().auto_shrink(false);
+        list.show(&mut card(ui, side, "side"), |ui| verdict_ui(ui, patch));
+    }
     match (&view.exported, with_stack(view)) {
         (None, Some(search)) => stack_ui(&mut card(ui, main, "stack"), search, commands),
         (Some(exported), _) => {
@@ -33,23 +49,13 @@ pub(super) fn ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Comman
             }
         }
     }
-    ScrollArea::vertical().auto_shrink(false).show(&mut card(ui, side, "side"), |ui| {
-        if let Some(patch) = view.exported.as_ref().and_then(Exported::patch) {
-            verdict_ui(ui, patch);
-            ui.add_space(GAP);
-        }
-        data::ui(ui, view, commands);
-    });
 }
 
 fn sentence(view: &View) -> String {
     let Some(exported) = &view.exported else {
         let outcome = with_stack(view).and_then(|search| search.outcome.as_ref());
         return outcome
-            .map_or(
-                "Save charts and tables here. There is no confirmed change to export yet.",
-                |outcome| &outcome.sentence,
-            )
+            .map_or("There is no confirmed change to export yet.", |outcome| &outcome.sentence)
             .to_owned();
     };
     let system = system_title(exported.request.system);

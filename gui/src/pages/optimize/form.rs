@@ -1,47 +1,67 @@
-//! The side of the page: what the search improves and may change, and the buttons that run it.
+//! The form: what the search improves and may change, and the button that starts it.
 
-use egui::{DragValue, ScrollArea, Ui};
+use egui::{DragValue, ScrollArea, TextEdit, Ui};
 use hms_search::{OFFSPRING, Objective, Request, algorithms};
 use hms_settings::Group;
 
-use crate::command::{Command, Kind};
-use crate::pages::{outline_ui, progress_bar};
+use crate::command::Command;
+use crate::pages::outline_ui;
 use crate::theme::GAP;
 use crate::view::View;
-use crate::view::optimization::{Plan, label};
-use crate::widgets::card::{button, labeled, primary, region, small, split_top, tick};
+use crate::view::optimization::Plan;
+use crate::view::page::Page;
+use crate::widgets::card::{labeled, primary, region, small, split_top, tick};
 use crate::widgets::method::{self, FIELD_WIDTH, OPERATORS};
 use crate::widgets::seed::seed_ui;
 
 /// The height of the cost and the buttons below it.
 const FOOT_HEIGHT: f32 = 84.0;
 
-pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
-    let (fields, foot) = split_top(ui.max_rect(), ui.max_rect().height() - FOOT_HEIGHT - GAP);
-    ScrollArea::vertical().auto_shrink(false).show(&mut region(ui, fields, "fields"), |ui| {
-        if view.optimizing.is_some() {
-            ui.disable();
-        }
-        if view.shows_campaign() {
-            return campaign_ui(ui, view, commands);
-        }
-        ui.spacing_mut().item_spacing.y = (ui.available_height() / 110.0).clamp(2.0, 6.0).floor();
-        ui.spacing_mut().interact_size.y = 18.0;
+/// State of the form.
+#[derive(Default)]
+pub(super) struct Form {
+    /// The constraints while they are being typed.
+    typed: Option<String>,
+}
+
+impl Form {
+    pub(super) fn ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+        let (fields, foot) = split_top(ui.max_rect(), ui.max_rect().height() - FOOT_HEIGHT - GAP);
+        ScrollArea::vertical().auto_shrink(false).show(&mut region(ui, fields, "fields"), |ui| {
+            if view.study.is_none() {
+                return self.fields_ui(ui, view, commands);
+            }
+            outline_ui(ui, &view.study_outline);
+            if ui.link("Optimize the model instead").clicked() {
+                commands.push(Command::NewOptimization);
+            }
+        });
+        region(ui, foot, "foot").vertical_centered_justified(|ui| foot_ui(ui, view, commands));
+    }
+
+    fn fields_ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         let mut request = view.request.clone();
-        let objectives = objectives_ui(ui, &mut request, view);
-        ui.add_space(GAP / 2.0);
-        genes_ui(ui, &mut request, &view.plan);
-        ui.add_space(GAP / 2.0);
-        ui.heading("Search");
-        method_ui(ui, &mut request, objectives);
-        let trials = request.trials.unwrap_or(view.plan.search_trials);
-        request.trials = trials_ui(ui, trials).or(request.trials);
-        seed_ui(ui, view.drafts.seed, commands);
+        ui.spacing_mut().item_spacing.x = 2.0 * GAP;
+        ui.columns_const(|[left, right]| {
+            let objectives = objectives_ui(left, &mut request, view);
+            left.add_space(GAP);
+            genes_ui(left, &mut request, &view.plan);
+
+            right.spacing_mut().item_spacing.x = 8.0;
+            right.heading("Search");
+            method_ui(right, &mut request, objectives);
+            let trials = request.trials.unwrap_or(view.plan.search_trials);
+            request.trials = trials_ui(right, trials).or(request.trials);
+            seed_ui(right, view.drafts.seed, commands);
+            right.add_space(GAP);
+            self.constraints_ui(right, &mut request);
+        });
         if request != view.request {
             commands.push(Command::Ask(request));
         }
+
         if !view.start.is_empty() {
-            ui.add_space(GAP / 2.0);
+            ui.add_space(GAP);
             ui.heading("Tries first");
             for change in &view.start {
                 ui.label(small(&change.text));
@@ -50,8 +70,26 @@ pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
                 commands.push(Command::NewOptimization);
             }
         }
-    });
-    region(ui, foot, "foot").vertical_centered_justified(|ui| foot_ui(ui, view, commands));
+    }
+
+    /// The request takes the text once the field loses the keyboard.
+    fn constraints_ui(&mut self, ui: &mut Ui, request: &mut Request) {
+        let heading = ui.heading("Constraints");
+        let mut text = self.typed.take().unwrap_or_else(|| request.constraints.join("; "));
+        let field = TextEdit::singleline(&mut text).hint_text("such as client_loss <= 0.04");
+        let field = ui.add(field.desired_width(f32::INFINITY)).labelled_by(heading.id);
+        ui.label(small(
+            "A candidate that keeps them beats any that does not. Separate several by “;”. With \
+             one, the search runs as a campaign.",
+        ));
+
+        if field.has_focus() {
+            self.typed = Some(text);
+        } else {
+            let parts = text.split(';').map(str::trim).filter(|part| !part.is_empty());
+            request.constraints = parts.map(str::to_owned).collect();
+        }
+    }
 }
 
 /// Returns how many objectives are ticked. The only ticked one cannot be unticked.
@@ -62,7 +100,8 @@ fn objectives_ui(ui: &mut Ui, request: &mut Request, view: &View) -> usize {
         if request.objectives.is_empty() { view.plan.objectives.clone() } else { named.collect() };
     if ticked.is_empty() {
         // The search itself chooses between the error rate and the SLOs.
-        let first = view.optimization.as_ref().and_then(|search| search.objectives.first());
+        let last = view.optimization.as_ref().filter(|_| view.has_own_search());
+        let first = last.and_then(|search| search.objectives.first());
         let chosen = first.and_then(|charts| Objective::named(&charts.column));
         ticked.push(chosen.unwrap_or_else(Objective::error_rate));
     }
@@ -123,6 +162,7 @@ fn method_ui(ui: &mut Ui, request: &mut Request, objectives: usize) {
     method.population = Some(size).filter(|size| *size as usize != OFFSPRING);
 
     let mut operators = request.operators.clone();
+    operators.set_as_published(false);
     operators.population = None;
     let is_usual = operators.is_empty();
     method::menu_ui(ui, "Operators", if is_usual { "usual" } else { "your own" }, |ui| {
@@ -131,6 +171,7 @@ fn method_ui(ui: &mut Ui, request: &mut Request, objectives: usize) {
             ui.menu_button(title, |ui| method::operator_ui(ui, &mut method, key));
         }
     });
+    method::as_published_ui(ui, &mut method);
     if method != request.method() {
         request.set_method(&method);
     }
@@ -146,57 +187,25 @@ fn trials_ui(ui: &mut Ui, old: u64) -> Option<u64> {
     (trials != old).then_some(trials.max(1))
 }
 
-/// Replaces the form for a campaign, whose file makes these choices.
-fn campaign_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
-    if view.study.is_some() {
-        outline_ui(ui, &view.study_outline);
-    } else if let Some(search) = &view.search {
-        ui.heading("Campaign");
-        ui.label(search.folder.file_name().unwrap_or_default().to_string_lossy());
-    }
-    if let Some(search) = &view.search {
-        ui.add_space(GAP / 2.0);
-        ui.heading("Objectives and constraints");
-        for name in search.objectives() {
-            ui.label(label(name));
-        }
-    }
-    ui.add_space(GAP / 2.0);
-    if ui.link("Optimize the model instead").clicked() {
-        commands.push(Command::NewOptimization);
-    }
-}
-
 fn foot_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
-    if let Some(progress) = &view.optimizing {
-        ui.label(small(progress.text()));
-        progress_bar(ui, progress.share);
-        ui.columns_const(|[left, right]| {
-            if left.add(button(if view.is_paused { "Continue" } else { "Pause" })).clicked() {
-                commands.push(Command::PauseOptimizing(!view.is_paused));
-            }
-            if right.add(button("Stop")).on_hover_text("The trials so far are kept.").clicked() {
-                commands.push(Command::StopOptimizing);
-            }
-        });
-        return;
-    }
-    let is_campaign = view.shows_campaign();
-    let is_planned = !is_campaign && view.plan.trials > 0;
+    let is_planned = view.study.is_none() && view.plan.trials > 0;
     ui.label(small(if is_planned { view.plan.cost() } else { String::new() }));
-    let has_lost_campaign = is_campaign && view.study.is_none();
-    let (start, command) = match &view.optimization {
-        _ if has_lost_campaign => (button("Open its campaign…"), Command::Pick(Kind::Campaign)),
-        None => (primary("Start optimization"), Command::Optimize),
-        Some(_) => (button("Search again"), Command::OptimizeAgain),
-    };
-    if ui.add_enabled(is_campaign || view.drafts.inputs.is_some(), start).clicked() {
-        commands.push(command);
+    let can_start = view.study.is_some() || view.drafts.inputs.is_some();
+    if ui.add_enabled(can_start, primary("Start optimization")).clicked() {
+        commands.push(Command::Optimize);
     }
+
     ui.add_space(4.0);
-    if !has_lost_campaign && view.start.is_empty() && ui.link("Copy the command").clicked() {
-        let of_campaign = view.study.as_ref().map(|study| study.command_line());
-        let line = of_campaign.or_else(|| view.drafts.evolve_line(&view.request));
-        commands.push(line.map_or(Command::KeepForSearch, Command::Copy));
-    }
+    ui.horizontal(|ui| {
+        // No flag states a constraint, or the changes of a review. The result's command has both.
+        let has_flags = view.start.is_empty() && view.request.constraints.is_empty();
+        if (has_flags || view.study.is_some()) && ui.link("Copy the command").clicked() {
+            let of_campaign = view.study.as_ref().map(|study| study.command_line());
+            let line = of_campaign.or_else(|| view.drafts.evolve_line(&view.request));
+            commands.push(line.map_or(Command::KeepForSearch, Command::Copy));
+        }
+        if view.optimization.is_some() && ui.link("Show the last result").clicked() {
+            commands.push(Command::Go(Page::Search));
+        }
+    });
 }

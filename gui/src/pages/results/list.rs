@@ -1,12 +1,14 @@
-//! The list of all searches, system by system.
+//! The list of all searches, system by system, and then of the sweeps and the runs.
 
 use egui::accesskit::Role;
 use egui::{Align, Label, Layout, RichText, ScrollArea, TextEdit, Ui, WidgetInfo, vec2};
+use hms_lab::folders::FolderKind;
 use hms_search::listing::State;
 
 use crate::command::{Command, ResultsAction as Action};
 use crate::theme::{Colors, Size, bold};
 use crate::view::View;
+use crate::view::recent::Source;
 use crate::view::results::Row;
 use crate::widgets::card::{absence, note, region, small, tick_in};
 use crate::widgets::curves::color_at;
@@ -23,20 +25,19 @@ pub(super) fn ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut V
 
     let words = filter.to_lowercase();
     let rows = Vec::from_iter(results.rows.iter().filter(|row| row.has(&words)));
-    if rows.is_empty() && !results.rows.is_empty() {
-        absence(ui, "No search has these words.");
+    let mut others = others(view);
+    others.retain(|other| {
+        let text = format!("{} {} {}", other.heading, other.name, other.note).to_lowercase();
+        words.split_whitespace().all(|word| text.contains(word))
+    });
+    if rows.is_empty() && others.is_empty() && !words.is_empty() {
+        absence(ui, "No result has these words.");
     }
     ui.spacing_mut().item_spacing.y = 0.0;
     ScrollArea::vertical().auto_shrink(false).show(ui, |ui| {
         let width = ui.available_width() - 8.0;
         for of_system in rows.chunk_by(|first, second| first.system == second.system) {
-            let (_, place) = ui.allocate_space(vec2(width, HEADING_HEIGHT));
-            if ui.is_rect_visible(place) {
-                let name = RichText::new(&of_system[0].system).font(bold(Size::Body));
-                region(ui, place.with_min_y(place.top() + 5.0), &of_system[0].system)
-                    .add(Label::new(name).truncate());
-            }
-
+            heading_ui(ui, width, &of_system[0].system);
             for row in of_system {
                 // The keyboard must find a neighbour that is just out of view.
                 let (_, place) = ui.allocate_space(vec2(width, ROW_HEIGHT));
@@ -45,7 +46,68 @@ pub(super) fn ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut V
                 }
             }
         }
+
+        for of_kind in others.chunk_by(|first, second| first.heading == second.heading) {
+            heading_ui(ui, width, of_kind[0].heading);
+            for other in of_kind {
+                let (id, place) = ui.allocate_space(vec2(width, HEADING_HEIGHT));
+                if ui.is_rect_visible(place.expand(2.0 * ROW_HEIGHT)) {
+                    region(ui, place, &format!("{id:?}")).horizontal(|ui| {
+                        ui.style_mut().wrap_mode = Some(egui::TextWrapMode::Truncate);
+                        let name = ui.link(&other.name);
+                        if name.gained_focus() {
+                            name.scroll_to_me(None);
+                        }
+                        commands.extend(name.clicked().then(|| other.command.clone()));
+                        note(ui, &other.note);
+                    });
+                }
+            }
+        }
     });
+}
+
+/// A sweep or a run.
+struct Other {
+    heading: &'static str,
+    name: String,
+    note: String,
+    command: Command,
+}
+
+/// The sweeps and then the runs: the recent ones, and the rest of the results folder.
+fn others(view: &View) -> Vec<Other> {
+    let heading = |is_sweep: bool| if is_sweep { "Sweeps" } else { "Runs" };
+    let mut all = Vec::new();
+    for (place, recent) in view.recent.iter().enumerate() {
+        let is_search = recent.title.is_empty()
+            || matches!(&recent.source, Source::Folder(folder) if view.results.listed.contains_key(folder));
+        all.extend((!is_search).then(|| Other {
+            heading: heading(recent.is_sweep()),
+            name: recent.title.clone(),
+            note: if recent.is_sweep() { String::new() } else { recent.figures.clone() },
+            command: Command::RunAgain(place),
+        }));
+    }
+    for (folder, kind) in &view.folders {
+        let source = Source::Folder(folder.clone());
+        all.extend(view.recent.iter().all(|recent| recent.source != source).then(|| Other {
+            heading: heading(*kind == FolderKind::Sweep),
+            name: folder.file_name().unwrap_or_default().display().to_string(),
+            note: String::new(),
+            command: Command::Open(folder.clone()),
+        }));
+    }
+    all.sort_by_key(|other| other.heading != heading(true));
+    all
+}
+
+fn heading_ui(ui: &mut Ui, width: f32, text: &str) {
+    let (_, place) = ui.allocate_space(vec2(width, HEADING_HEIGHT));
+    if ui.is_rect_visible(place) {
+        let name = RichText::new(text).font(bold(Size::Body));
+        region(ui, place.with_min_y(place.top() + 5.0), text).add(Label::new(name).truncate());
+    }
 }
 
 fn row_ui(ui: &mut Ui, row: &Row, view: &View, commands: &mut Vec<Command>) {

@@ -1,4 +1,5 @@
-//! The page Results: every search in a list, and the ticked ones in the same charts.
+//! The page Results: every search, sweep and run in one list, and the ticked searches in the same
+//! charts.
 
 mod list;
 mod repeat;
@@ -16,14 +17,14 @@ use crate::command::{Command, ResultsAction};
 use crate::theme::{Colors, GAP};
 use crate::view::View;
 use crate::view::results::Comparison;
-use crate::widgets::card::{card, note, small, split_left, split_top, title};
+use crate::widgets::card::{caption, card, small, split_left, split_top, title};
 use crate::widgets::chart::{Frame, Shown, chart_ui};
-use crate::widgets::faults::{self, faults_ui};
+use crate::widgets::faults::faults_ui;
 use crate::widgets::scatter::Scatter;
 
 const SIDE_WIDTH: f32 = 350.0;
-/// The share of the height that the upper chart has.
-const UPPER: f32 = 0.6;
+/// The share of the width that the convergence has beside another chart.
+const LEFT: f32 = 0.56;
 
 /// State of the page.
 #[derive(Default)]
@@ -67,39 +68,35 @@ impl ResultsPage {
 }
 
 fn together_ui(ui: &mut Ui, area: Rect, together: &Together, commands: &mut Vec<Command>) {
-    let share = if together.faults.is_empty() { 1.0 } else { UPPER };
-    let (upper, lower) = split_top(area, (share * area.height()).round());
+    let share = if together.faults.is_empty() { 1.0 } else { LEFT };
+    let (left, right) = split_left(area, (share * area.width()).round());
 
-    let top = &mut card(ui, upper, "convergence");
-    title(top, "Convergence", "by trials: median and range; shaded: the winners on held-out seeds");
-    top.label(small(&together.convergence.up));
+    let chart = &together.convergence;
+    let inside = &mut card(ui, left, "convergence");
+    title(inside, "Convergence", &chart.up);
     let percent = |value: f64| format!("{} %", compact(value));
-    let scatter =
-        chart_ui(top, &together.convergence, Shown::new("Convergence chart", &percent), commands);
-    winners_ui(top, &scatter, &together.winners, commands);
+    let shown = Shown { frame: Frame::Legend, ..Shown::new("Convergence chart", &percent) };
+    let scatter = chart_ui(&mut caption(inside, &chart.subtitle), chart, shown, commands);
+    winners_ui(inside, &scatter, &together.winners, commands);
 
     if let Some((best, _)) = together.ranking.first().filter(|_| share < 1.0) {
-        let bottom = &mut card(ui, lower, "recovery");
-        bottom.horizontal(|ui| {
-            ui.heading("Time to restore service");
-            faults::legend_ui(ui, &together.faults);
-            note(ui, &format!("by seconds; means of {best}"));
-        });
-        faults_ui(bottom, &together.faults, false, commands);
+        let inside = &mut card(ui, right, "recovery");
+        title(inside, "Time to restore service", &format!("mean of {best}"));
+        faults_ui(inside, &together.faults, commands, |_, _, _| {});
     }
 }
 
 /// The figures of the report.
 fn comparison_ui(ui: &mut Ui, area: Rect, comparison: &Comparison, commands: &mut Vec<Command>) {
-    let places: [Rect; 2] = split_top(area, (0.55 * area.height()).round()).into();
+    let places: [Rect; 2] = split_left(area, (LEFT * area.width()).round()).into();
     for (chart, place) in comparison.charts.iter().zip(places) {
         let ui = &mut card(ui, place, &chart.title);
-        title(ui, &chart.title, &chart.subtitle);
+        title(ui, &chart.title, "");
         ui.label(small(&chart.up));
         let (name, is_of_winners) = (format!("{} chart", chart.title), !chart.ticks.is_empty());
-        let frame = if is_of_winners { Frame::Bare } else { Frame::Names };
+        let frame = if is_of_winners { Frame::Bare } else { Frame::Legend };
         let scatter = chart_ui(
-            ui,
+            &mut caption(ui, &chart.subtitle),
             chart,
             Shown { frame, has_values: !is_of_winners, ..Shown::new(&name, &compact) },
             commands,

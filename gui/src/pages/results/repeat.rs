@@ -106,7 +106,12 @@ impl Form {
             let chosen = method::operator_text(&mut self.method, key);
             method::menu_ui(ui, name, &chosen, |ui| method::operator_ui(ui, &mut self.method, key));
         }
-        let seeds = DragValue::new(&mut self.seeds).range(1..=100).prefix("1 to ");
+        // The field shows `1 to 5`, so it takes that form too.
+        let last_number = |text: &str| text.split_whitespace().last()?.parse().ok();
+        let seeds = DragValue::new(&mut self.seeds)
+            .range(1..=100)
+            .prefix("1 to ")
+            .custom_parser(last_number);
         labeled(ui, "Search seeds", |ui| ui.add_sized([FIELD_WIDTH, 22.0], seeds));
         ui.add_space(2.0);
 

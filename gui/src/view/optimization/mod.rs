@@ -1,11 +1,10 @@
-//! A search as the Optimize page shows it, whether a scenario or a campaign has stated it.
+//! A search as its page shows it, whether a scenario or a campaign has stated it.
 
 mod family;
 mod outcome;
 mod plan;
 mod plane;
 
-use std::error::Error;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -14,12 +13,14 @@ use hms_inputs::Inputs;
 use hms_results::plots::{Chart, ChartCurve, CurveRole};
 use hms_search::charts::{Charts, OfFault};
 use hms_search::folder::{self, StoredResult};
-use hms_search::{Launch, Objective, Recovery};
+use hms_search::summary::Summary;
+use hms_search::{Launch, NoRecommendation, Objective, Recovery};
 use hms_trial::ObjectiveKind;
 pub use outcome::{Advice, Line, Outcome, Table};
 pub use plan::{Plan, Progress, rough_time};
 pub use plane::{Click, Dot, Plane};
 
+use super::draft::quoted;
 use super::search::{Search, Winner, title};
 use crate::figures::with_unit;
 
@@ -32,11 +33,9 @@ pub struct Optimization {
     pub is_campaign: bool,
     /// The scenario with the baseline, if it is known.
     pub inputs: Option<Inputs>,
-    /// What it was asked for, unless a campaign states that.
+    /// What it was asked for, if its folder has that.
     pub launch: Option<Launch>,
-    /// The distributions of the times to detect and to restore service.
-    pub distributions: [Option<Chart>; 2],
-    /// The times to restore service after each named fault, and those to detect it.
+    /// The times to restore service, and those to detect: of all faults, and of each name.
     pub faults: [Vec<OfFault>; 2],
     /// The charts of each objective.
     pub objectives: Vec<ObjectiveCharts>,
@@ -50,6 +49,8 @@ pub struct Optimization {
     pub outcome: Option<Outcome>,
     /// What to try if the search has ended without a confirmed gain.
     pub next_steps: Vec<String>,
+    /// A sentence for each file that cannot be read.
+    pub damage: Vec<String>,
 }
 
 /// The charts of one objective, as the report has them.
@@ -73,6 +74,7 @@ pub struct ObjectiveCharts {
 pub fn label(column: &str) -> String {
     match ObjectiveKind::named(column) {
         Some(ObjectiveKind::OverheadCpu) => "CPU overhead".to_owned(),
+        Some(ObjectiveKind::Restarts) => "recovery actions per run".to_owned(),
         Some(ObjectiveKind::SuspicionMean) => "time to suspect".to_owned(),
         Some(ObjectiveKind::WastedWork) => "busy time held by abandoned requests".to_owned(),
         _ => Objective::named(column)
@@ -96,27 +98,30 @@ fn value_text(search: &Search, column: &str, value: f64) -> String {
 }
 
 impl Optimization {
-    /// Reads a folder that has the tables of a search. `inputs` are those of one that runs here.
-    ///
-    /// # Errors
-    /// If a file is damaged.
-    pub fn read(path: &Path, inputs: Option<&Inputs>) -> Result<Optimization, Box<dyn Error>> {
-        let search = Search::read(path)?;
-        let is_campaign = path.join("campaign.toml").is_file();
-        let charts = Charts::read(path)?;
-        let objectives = charts.as_ref().map(by_objective).unwrap_or_default();
-        let result = StoredResult::read(path)?;
+    /// Reads what can be read of the folder of a search. `inputs` are those of one that runs here.
+    pub fn read(path: &Path, inputs: Option<&Inputs>) -> Optimization {
+        let (charts, mut unreadable) = Charts::salvage(path);
+        let result = StoredResult::without_recovery(path).map_err(|error| unreadable.push(error));
+        let result = (result.unwrap_or_default())
+            .map(|result| StoredResult { recovery: charts.recovery.clone(), ..result });
+        let launch = Launch::read(path).map_err(|error| unreadable.push(error)).unwrap_or_default();
+        let mut damage: Vec<String> = unreadable.iter().map(damage_text).collect();
+        let summary = Summary::read(path).map_err(|error| damage.push(error.to_string()));
+
+        let search = Search::read(path, summary.unwrap_or_default());
+        // The form's search with constraints has a campaign too.
+        let has_form = launch.as_ref().is_some_and(|launch| !launch.request.constraints.is_empty());
+        let is_campaign = !has_form && path.join("campaign.toml").is_file();
+        let objectives = by_objective(&charts);
         let outcome = match &result {
             Some(result) => Some(Outcome::of(result, &search)),
-            None if folder::has_ended(path) => Outcome::of_summary(&search),
+            None if folder::has_ended(path) && !path.join(hms_search::RESULT_FILE).is_file() => {
+                Outcome::of_summary(&search)
+            }
             None => None,
         };
         let columns = Vec::from_iter(objectives.iter().map(|charts| charts.column.as_str()));
         let plane = |up| Plane::of(&search, &columns, up, result.as_ref());
-        let launch = Launch::read(path)?;
-        let family = |charts: &Charts| {
-            Some(Family::of(charts.evolution.clone()?, charts.objectives.clone()))
-        };
         let next_steps = match (&result, &launch) {
             (Some(result), _) if is_campaign => result.findings.next_steps.clone(),
             (Some(result), Some(launch)) if !result.verdict.finding.is_confirmed() => {
@@ -124,25 +129,28 @@ impl Optimization {
             }
             _ => Vec::new(),
         };
-        Ok(Optimization {
+        Optimization {
             next_steps,
-            family: charts.as_ref().and_then(family),
+            family: charts.evolution.map(|evolution| Family::of(evolution, charts.objectives)),
             inputs: inputs.or(launch.as_ref().map(|launch| &launch.inputs)).cloned(),
-            launch: launch.filter(|_| !is_campaign),
-            faults: charts
-                .as_ref()
-                .map(|charts| [charts.restorations.clone(), charts.detections.clone()])
-                .unwrap_or_default(),
-            distributions: charts
-                .map(|charts| [charts.detection, charts.restoration])
-                .unwrap_or_default(),
+            faults: [charts.restorations, charts.detections],
             planes: (0..columns.len()).filter_map(plane).collect(),
             search: Arc::new(search),
+            launch,
             is_campaign,
             objectives,
             result,
             outcome,
-        })
+            damage,
+        }
+    }
+
+    /// The command that repeats the search from the inputs in its folder, or continues it.
+    pub fn command_line(&self) -> Option<String> {
+        let folder = std::path::absolute(&self.search.folder).ok()?;
+        let is_stopped = self.outcome.is_none() && self.damage.is_empty();
+        let fresh = if is_stopped { "" } else { " --fresh" };
+        self.launch.as_ref().map(|_| format!("hms evolve {}{fresh}", quoted(&folder)))
     }
 
     /// The result, if it recommends changes.
@@ -191,6 +199,11 @@ impl Optimization {
     pub fn recovery(&self) -> Option<&Recovery> {
         self.confirmed()?.recovery.as_ref()
     }
+}
+
+fn damage_text(error: &NoRecommendation) -> String {
+    let NoRecommendation::Unreadable { path, cause } = error else { return error.to_string() };
+    format!("{} cannot be read: {cause}.", path.file_name().unwrap_or_default().display())
 }
 
 fn by_objective(charts: &Charts) -> Vec<ObjectiveCharts> {

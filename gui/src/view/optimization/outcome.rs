@@ -3,7 +3,7 @@
 use hms_machine::format::counted;
 use hms_search::folder::{Family, StoredResult};
 use hms_search::summary::{Gain, Rated, Summary};
-use hms_search::{Figures, Finding, RECOMMENDED, percent};
+use hms_search::{Figures, Finding, RECOMMENDED, Recovery, StressTest, Verdict, percent};
 
 use super::{axis, label, value_text};
 use crate::figures::NOTHING;
@@ -11,8 +11,8 @@ use crate::view::form::{Form, with_measure};
 use crate::view::graph::Selection;
 use crate::view::search::{Search, Winner};
 
-/// A smaller relative change of a figure gets no color.
-const NOTABLE: f64 = 0.05;
+/// The most objectives whose figures stand in the headline.
+const LEADING_MAX: usize = 2;
 
 /// A figure before and after.
 #[derive(Clone, Debug)]
@@ -42,7 +42,7 @@ pub struct Advice {
     /// The title.
     pub title: &'static str,
     /// What they have in common.
-    pub note: &'static str,
+    pub note: String,
     /// Each in a sentence, with the part of the model that has its field.
     pub findings: Vec<(String, Option<Selection>)>,
     /// The point of the front that takes this advice.
@@ -54,11 +54,13 @@ pub struct Advice {
 pub struct Outcome {
     /// The headline.
     pub sentence: String,
+    /// The other main figures, and the conclusion.
+    pub details: Vec<String>,
     /// What speaks against the changes.
     pub warnings: Vec<String>,
-    /// How far the gain varies with what is assumed.
-    pub range: Option<String>,
-    /// The values to measure, and the weak points.
+    /// What users and operators pay for them; `None` unless they are recommended.
+    pub price: Option<String>,
+    /// The second answer, the stress test, the values to measure, and the weak points.
     pub advice: Vec<Advice>,
     /// Whether the gain is confirmed and the SLOs are met. Otherwise nothing is green.
     pub is_good: bool,
@@ -73,17 +75,34 @@ impl Outcome {
         let is_confirmed = result.verdict.finding.is_confirmed();
         let stacks =
             search.winners.iter().filter(|winner| is_confirmed && winner.name == RECOMMENDED);
-        let mut tables = vec![gains_and_costs(result, search), stress_test(result)];
+        let mut tables = vec![gains_and_costs(result, search), other_conditions(result)];
         let family = result.findings.family.as_ref();
         tables.extend(family.filter(|family| !family.by_fault.is_empty()).map(by_fault));
         let with_presets = search.summary.as_ref().filter(|summary| summary.contenders.len() > 2);
         tables.extend(with_presets.map(|summary| contenders(summary, search)));
+        tables.retain(|table| !table.lines.is_empty());
+
+        // The gain leads if there is one, and else what to do.
+        let Verdict { headlines, conclusion, warnings, .. } = result.verdict.clone();
+        let mut details = headlines;
+        let sentence = if is_confirmed && !details.is_empty() {
+            let leading = result.findings.objectives.len().clamp(1, LEADING_MAX).min(details.len());
+            details.push(conclusion);
+            details.drain(..leading).collect::<Vec<_>>().join("\n")
+        } else {
+            conclusion
+        };
+        let misses_slos = is_confirmed && result.findings.misses_slos;
+        details.extend(misses_slos.then(|| "The SLOs are still missed.".to_owned()));
+
         Outcome {
-            sentence: sentence(result).unwrap_or_else(|| result.verdict.conclusion.clone()),
-            warnings: result.verdict.warnings.iter().cloned().chain(prices(result)).collect(),
-            range: family.filter(|_| is_confirmed).and_then(Family::range_text),
+            sentence,
+            details,
+            warnings,
+            price: is_confirmed.then(|| price(result)),
             advice: second_answer(result)
                 .into_iter()
+                .chain(result.findings.stress.as_ref().map(stress_test))
                 .chain(family.into_iter().flat_map(advice))
                 .collect(),
             is_good: is_confirmed && !result.findings.misses_slos,
@@ -125,65 +144,21 @@ impl Outcome {
     }
 }
 
-/// The faults after which recommended changes restore service later, as the report names them.
-fn prices(result: &StoredResult) -> Vec<String> {
-    let is_told = result.verdict.finding.is_confirmed() && result.findings.family.is_none();
-    let Some(recovery) = result.recovery.as_ref().filter(|_| is_told) else { return Vec::new() };
-    let texts =
-        Vec::from_iter(recovery.names().iter().filter_map(|name| recovery.price_text(name)));
-    Vec::from_iter((!texts.is_empty()).then(|| format!("The price: {}", texts.join(" "))))
-}
-
-/// The confirmed gain, and what it does to the other objectives.
-fn sentence(result: &StoredResult) -> Option<String> {
-    const COUNTS: [&str; 7] = ["No", "One", "Two", "Three", "Four", "Five", "Six"];
-    let findings = &result.findings;
-    let count = findings.changes.len();
-    let (noun, ending) = if count == 1 { ("change", "s") } else { ("changes", "") };
-    let mut gains = Vec::new();
-    let mut rest = String::new();
-    for measured in &findings.objectives {
-        let name = label(measured.objective.column());
-        let [before, after] = measured.texts();
-        let verb = if measured.optimized < measured.baseline { "cut" } else { "raise" };
-        let change = format!("{verb}{ending} the {name} from {before} to {after}");
-        match measured.finding {
-            Finding::Confirmed | Finding::ConfirmedWithWarnings => gains.push(change),
-            Finding::Worse => rest += &format!(", but {change}"),
-            Finding::Inconclusive
-            | Finding::TooSmall
-            | Finding::Infeasible
-            | Finding::NothingFound => {
-                rest += &format!(", with no clear change in {name}");
-            }
-        }
+/// All sentences of the report on the price, and on the faults that never ended.
+fn price(result: &StoredResult) -> String {
+    let mut sentences = result.prices();
+    if sentences.is_empty() {
+        let other = if result.verdict.warnings.is_empty() { "" } else { " other" };
+        sentences.push(format!("No{other} fault that was tried is noticeably worse."));
     }
-    if gains.is_empty() || !result.verdict.finding.is_confirmed() {
-        return None;
-    }
-    let caveat = if findings.misses_slos {
-        ", but the SLOs are still missed"
-    } else if result.verdict.finding == Finding::ConfirmedWithWarnings {
-        ", but at a cost"
-    } else {
-        ""
-    };
-    let count = COUNTS.get(count).map_or_else(|| count.to_string(), |word| (*word).to_owned());
-    let gains = gains.join(" and ");
-    let seeds = result.in_scenario().seeds;
-    let cases = if findings.family.is_some() { "assumed cases" } else { "seeds" };
-    let fallbacks =
-        result.in_scenario().fallbacks_in_gain().map(|text| text + " ").unwrap_or_default();
-    Some(format!(
-        "{count} {noun} {gains}{rest}. {fallbacks}Confirmed on {seeds} held-out {cases}{caveat}."
-    ))
+    sentences.extend(result.recovery.as_ref().and_then(Recovery::unrestored_text));
+    format!("Price: {}", sentences.join(" "))
 }
 
 impl Line {
-    /// A figure of which less is better.
-    fn of(name: &str, [before, after]: [f64; 2], text: impl Fn(f64) -> String) -> Line {
-        let is_better = ((after - before).abs() > NOTABLE * before).then_some(after < before);
-        Line { is_better, ..Line::measured(name.to_owned(), [before, after].map(text), None) }
+    /// An error rate that has no interval, and so no color.
+    fn of_errors(name: String, rates: [f64; 2]) -> Line {
+        Line::measured(name, rates.map(percent), None)
     }
 
     fn measured(name: String, values: [String; 2], gain: Option<Gain>) -> Line {
@@ -227,15 +202,11 @@ fn gains_and_costs(result: &StoredResult, search: &Search) -> Table {
         };
 
         let (name, text) = axis(search, kind.name());
-        let mut line = Line::of(&name, values.into(), text);
-        if let Some(interval) = result.findings.improvements.get(kind.name()) {
+        let gain = result.findings.improvements.get(kind.name()).map(|interval| {
             let shown = interval.low > 0.0 || interval.high < 0.0;
-            let gain =
-                Gain { share: interval.estimate, low: interval.low, high: interval.high, shown };
-            line.gain = gain_text(gain);
-            line.is_better = line.is_better.filter(|_| shown);
-        }
-        lines.push(line);
+            Gain { share: interval.estimate, low: interval.low, high: interval.high, shown }
+        });
+        lines.push(Line::measured(name, <[f64; 2]>::from(values).map(text), gain));
     }
     Table { title: "Gains and costs", lines }
 }
@@ -243,7 +214,7 @@ fn gains_and_costs(result: &StoredResult, search: &Search) -> Table {
 fn by_fault(family: &Family) -> Table {
     let lines = family.by_fault.iter().map(|rates| {
         let name = format!("error rate when {} ({})", rates.fault, counted(rates.cases, "case"));
-        Line::of(&name, [rates.baseline, rates.optimized], percent)
+        Line::of_errors(name, [rates.baseline, rates.optimized])
     });
     Table { title: "By fault", lines: lines.collect() }
 }
@@ -263,7 +234,7 @@ fn second_answer(result: &StoredResult) -> Option<Advice> {
     let changes = point.changes.iter().map(|change| change.text.clone());
     Some(Advice {
         title: "Second answer",
-        note: "It has a price, so the search only offers it.",
+        note: "It has a price, so the search only offers it.".to_owned(),
         findings: sentences.into_iter().chain(changes).map(|text| (text, None)).collect(),
         point: Some(point.point),
     })
@@ -279,13 +250,13 @@ fn advice(family: &Family) -> Vec<Advice> {
     let mut all = vec![
         Advice {
             title: "To measure",
-            note: "The gain depends most on these assumed values.",
+            note: "The gain depends most on these assumed values.".to_owned(),
             findings: to_measure.collect(),
             point: None,
         },
         Advice {
             title: "Weak points",
-            note: "These are not part of the changes or of their gain.",
+            note: "These are not part of the changes or of their gain.".to_owned(),
             findings: weak_points.collect(),
             point: None,
         },
@@ -303,38 +274,23 @@ fn owner(path: &str) -> Option<Selection> {
     }
 }
 
-fn stress_test(result: &StoredResult) -> Table {
-    let line = |condition: &str, rates, is_worse: bool| {
-        let line = Line::of(&format!("error rate {condition}"), rates, percent);
-        Line {
-            is_better: if is_worse {
-                Some(false)
-            } else {
-                line.is_better.filter(|is_better| *is_better)
-            },
-            ..line
-        }
-    };
-    let mut lines = Vec::new();
-    for comparison in &result.findings.conditions[1..] {
+fn other_conditions(result: &StoredResult) -> Table {
+    let lines = result.findings.conditions[1..].iter().map(|comparison| {
+        let name = format!("error rate {}", comparison.condition.phrase());
         let rates = [comparison.baseline.error_rate, comparison.optimized.error_rate];
-        lines.push(line(comparison.condition.phrase(), rates, !comparison.violated.is_empty()));
+        let is_better = (!comparison.violated.is_empty()).then_some(false);
+        Line { is_better, ..Line::of_errors(name, rates) }
+    });
+    Table { title: "Other conditions", lines: lines.collect() }
+}
+
+fn stress_test(stress: &StressTest) -> Advice {
+    Advice {
+        title: "Stress test",
+        note: stress.sentence(),
+        findings: stress.cases.iter().map(|finding| (finding.sentence(), None)).collect(),
+        point: None,
     }
-    if let Some(stress) = &result.findings.stress {
-        for counter_case in &stress.cases {
-            let rates = [counter_case.baseline, counter_case.baseline + counter_case.rise()];
-            lines.push(line(
-                &format!("when {}", counter_case.faults),
-                rates,
-                counter_case.is_worse,
-            ));
-        }
-        if stress.cases.is_empty() {
-            let name = format!("no harm found among {} other faults", stress.tried);
-            lines.push(Line::measured(name, Default::default(), None));
-        }
-    }
-    Table { title: "Stress test", lines }
 }
 
 /// A campaign's winner against the baseline, the presets and its other choices.

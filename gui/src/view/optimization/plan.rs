@@ -15,6 +15,8 @@ pub struct Plan {
     pub components: Vec<(Group, &'static str)>,
     /// The group of each setting that it may change.
     pub genes: Vec<Group>,
+    /// Whether the baseline has neither timeouts nor retries that it may change.
+    pub lacks_policies: bool,
     /// Its budget of trials.
     pub search_trials: u64,
     /// About how many trials it takes, with choice and verdict.
@@ -24,15 +26,14 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// How long it takes on this machine.
+    /// What comes on top of the search trials, and how long all of it takes on this machine.
     pub fn cost(&self) -> String {
-        let Some(time) = self.trial_time else {
-            return format!("About {} trials in all", grouped(self.trials.next_multiple_of(100)));
-        };
+        let checks = grouped(self.trials.saturating_sub(self.search_trials).next_multiple_of(100));
+        let checks = format!("Checking the winner adds about {checks} trials.");
+        let Some(time) = self.trial_time else { return checks };
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let seconds = time.as_secs_f64() * self.trials as f64 / cores as f64;
-        let trials = grouped(self.trials);
-        format!("{trials} trials: about {} on {}", rough_time(seconds), counted(cores, "core"))
+        format!("{checks} In all: about {} on {}.", rough_time(seconds), counted(cores, "core"))
     }
 }
 

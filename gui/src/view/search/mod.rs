@@ -9,8 +9,8 @@ mod turns;
 use std::path::{Path, PathBuf};
 
 use hms_inputs::parameters::{parameters, with_values};
-use hms_results::{Columns, ResultsError};
-use hms_search::folder::with_overrides;
+use hms_results::Columns;
+use hms_search::folder::{self, with_overrides};
 use hms_search::summary::Summary;
 use hms_stack::{Configuration, Value};
 
@@ -57,9 +57,10 @@ pub struct Search {
 }
 
 impl Search {
-    /// Whether a folder holds a search.
+    /// Whether a folder holds a search: its first tables, or its verdict.
     pub fn is_in(folder: &Path) -> bool {
         TABLES[..2].iter().all(|name| folder.join(name).is_file())
+            || (folder::is_in(folder) && folder::has_ended(folder))
     }
 
     /// The trials until the end of a generation.
@@ -75,20 +76,17 @@ impl Search {
             && ["campaign.toml", "cells.bin"].iter().all(|name| folder.join(name).is_file())
     }
 
-    /// Reads a folder.
-    pub fn read(folder: &Path) -> Result<Search, ResultsError> {
-        let [generations, history, front] = TABLES.map(|name| folder.join(name));
-        let front = if front.is_file() { Columns::read(&front)? } else { Columns::default() };
-        let generations = Columns::read(&generations)?;
-        let history = Columns::read(&history)?;
-        let base = stored::baseline(folder);
+    /// Reads a folder that has this summary. A table that cannot be read is empty.
+    pub fn read(folder: &Path, summary: Option<Summary>) -> Search {
+        let [generations, history, front] =
+            TABLES.map(|name| Columns::read(&folder.join(name)).unwrap_or_default());
         let search = Search::of(folder.to_owned(), generations, history, front);
-        Ok(Search {
-            summary: Summary::read(folder)?,
+        Search {
+            summary,
             winners: stored::winners(folder),
-            base,
+            base: stored::baseline(folder),
             ..search
-        })
+        }
     }
 
     /// Of these tables; everything that the search does not change is as in the default.

@@ -3,6 +3,8 @@
 mod pages;
 mod themes;
 
+use std::sync::Arc;
+
 use crate::command::Command;
 use crate::view::page::Tab;
 use egui_kittest::SnapshotOptions;
@@ -153,8 +155,8 @@ fn evolution() {
 
 /// Puts a name in the place of the temporary folder of a search.
 fn quiet(bench: &mut Bench) {
-    if let Some(search) = bench.state_mut().view.search.as_mut().map(std::sync::Arc::make_mut) {
-        search.folder = "results/small-evolved".into();
+    if let Some(shown) = bench.state_mut().view.optimization.as_mut().map(Arc::make_mut) {
+        Arc::make_mut(&mut shown.search).folder = "/results/evolved".into();
     }
     bench.run_steps(4);
 }

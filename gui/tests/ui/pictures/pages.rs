@@ -7,13 +7,14 @@ use crate::command::{Command, Draft};
 use egui::vec2;
 use egui_kittest::kittest::Queryable;
 
-use super::picture;
+use super::{picture, quiet};
 use crate::ui::bench::{Bench, click, new_user, settle, until};
 use crate::ui::experiments::names_of_curves;
 use crate::ui::imported::imported;
 use crate::ui::optimize::self_healing;
 use crate::ui::paths::{RETRY_STORM, optimize_the_retry_storm};
 use crate::ui::risks::review;
+use crate::ui::search_page::assert_reads_like_a_paper;
 
 /// Compares the page with its stored picture, and writes it at both sizes into `HMS_PICTURES`.
 fn compare_picture(bench: &mut Bench, name: &str) {
@@ -44,13 +45,24 @@ fn every_page_looks_like_its_picture() {
 #[ignore = "long, and needs Mesa's Vulkan renderer"]
 fn four_clicks_evolve_the_self_healing_cluster_and_explain_a_fault() {
     let (_folder, mut bench) = self_healing();
+    // It differs from machine to machine.
+    bench.state_mut().view.plan.trial_time = None;
+    picture(&mut bench, "search_form");
     bench.get_by_label("Start optimization").click();
     record_generations(&mut bench);
     settle(&mut bench);
-    bench.get_by_label_contains("the error rate from");
-    // It differs from machine to machine.
-    bench.state_mut().view.plan.trial_time = None;
     picture(&mut bench, "optimize");
+    for text in ["95 % CI −", "In operation: recovery", "(a host pauses)", "since it did harm when"]
+    {
+        assert!(bench.query_all_by_label_contains(text).next().is_some(), "{text}");
+    }
+    assert_reads_like_a_paper(&mut bench);
+
+    quiet(&mut bench);
+    bench.set_size(vec2(1_280.0, 2_000.0));
+    picture(&mut bench, "optimize_whole");
+    bench.set_size(vec2(1_280.0, 720.0));
+    bench.run_steps(3);
     click(&mut bench, "Evolution");
     picture(&mut bench, "evolution");
     record(&mut bench, "evolution-99");

@@ -72,6 +72,7 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     let baseline = scenario::baseline_name(&inputs, arguments.from.as_deref());
     let request = Request {
         objectives: arguments.objective.clone(),
+        constraints: Vec::new(),
         genes: arguments.genes.clone(),
         algorithm: arguments.algorithm.clone(),
         operators: hms_search::Variant::parse(&arguments.search)

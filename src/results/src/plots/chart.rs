@@ -3,6 +3,7 @@
 use hms_machine::listed;
 
 use super::canvas::Color;
+use crate::export::Sheet;
 
 /// Curves over one pair of axes.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -31,6 +32,9 @@ pub struct Chart {
     pub map: Option<HeatMap>,
     /// The ends of both axes, if only a part is shown.
     pub window: Option<[[f64; 2]; 2]>,
+    /// What was measured, if the points differ from that: stairs have corners, and a dot may stand
+    /// beside the axis of trials.
+    pub measurements: Option<Sheet>,
 }
 
 /// A value for each pair of two settings.

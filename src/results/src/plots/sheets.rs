@@ -4,8 +4,11 @@ use super::{Bars, Chart};
 use crate::export::Sheet;
 
 impl Chart {
-    /// A row for each point or cell.
+    /// A row for each measurement, point or cell.
     pub fn sheet(&self) -> Sheet {
+        if let Some(measurements) = &self.measurements {
+            return Sheet { name: self.title.clone(), ..measurements.clone() };
+        }
         let sheet = Sheet::new(&self.title);
         let across = format!("x: {}", self.across);
         let up = format!("y: {}", self.up);

@@ -14,6 +14,7 @@ pub(crate) mod compared;
 pub(crate) mod file;
 mod frozen;
 pub(crate) mod objectives;
+mod of_request;
 pub(crate) mod operators;
 mod reader;
 pub(crate) mod settings;

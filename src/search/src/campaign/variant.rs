@@ -128,6 +128,17 @@ impl Variant {
         self.algorithm.unwrap_or(AlgorithmName::Guided).key()
     }
 
+    /// Whether it runs without HMS's additions; `None` if its algorithm is HMS's own.
+    pub fn is_as_published(&self) -> Option<bool> {
+        let algorithm = self.algorithm.unwrap_or(AlgorithmName::Guided);
+        algorithm.is_published(self.islands.is_some()).then_some(self.as_published == Some(true))
+    }
+
+    /// Turns all of HMS's additions off, or on.
+    pub fn set_as_published(&mut self, is_on: bool) {
+        (self.as_published, self.without) = (is_on.then_some(true), None);
+    }
+
     /// The same with another algorithm, and without the operators that this lacks.
     pub fn with_algorithm(&self, name: &str) -> Variant {
         let bare = Variant { algorithm: AlgorithmName::named(name), ..Variant::default() };

@@ -168,6 +168,11 @@ impl SearchPlan {
             settings,
             shape: Shape { is_campaign: false, has_episodes, is_sliced },
         })?;
+        if !request.constraints.is_empty() {
+            let campaign = SearchCampaign::of_request(&plan)?;
+            let stated = SearchPlan::of_campaign(&campaign, !request.no_stress)?;
+            return Ok(SearchPlan { request: request.clone(), ..stated });
+        }
         Ok(SearchPlan { left_out, ..plan }.with_shares())
     }
 

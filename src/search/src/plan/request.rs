@@ -33,6 +33,10 @@ const WITH_REPLICAS: [&str; 3] = ["error_rate", "slo_excess", "replica_seconds"]
 pub struct Request {
     /// What to improve. By default the scenario's `objectives`, or else its SLOs or the error rate.
     pub objectives: Vec<String>,
+    /// Limits as a campaign writes them, such as `client_loss <= 0.04`. With any, the search runs as
+    /// a campaign of its one scenario. No flag states them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub constraints: Vec<String>,
     /// The components and settings that may change, or `all`.
     pub genes: Vec<String>,
     /// One of [`algorithms`]; by default the first.

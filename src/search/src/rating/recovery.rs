@@ -49,7 +49,7 @@ pub(crate) struct Times {
 impl Times {
     /// What it is counted under. One kind can hold a stall that passes and a hang that lasts, and
     /// their mean would hide that one of them gets worse.
-    fn label(&self) -> &str {
+    pub(crate) fn label(&self) -> &str {
         // The names that a swarm and unnamed faults get, such as `crash-0`, say less than the kind.
         let is_made_up = |name: &&str| {
             let position = name.rsplit_once('-').map(|(_, last)| last.parse::<u32>());
@@ -94,6 +94,18 @@ impl Recovery {
     pub fn price_text(&self, name: &str) -> Option<String> {
         let [before, after] = self.price(name)?.map(time_text);
         Some(format!("Mean time to restore service ({name}): {before} → {after}."))
+    }
+
+    /// Says after how many faults service was never restored, if there are any.
+    pub fn unrestored_text(&self) -> Option<String> {
+        let [before, after] = [&self.baseline, &self.optimized].map(Faults::censored);
+        (before + after > 0).then(|| {
+            format!(
+                "Service was not restored by the end of the run after {before} of {} faults with \
+                 your settings, and after {after} optimized. The true times are longer.",
+                self.baseline.len()
+            )
+        })
     }
 
     /// The fault of a name whose times before and after are nearest to the means of that name.
@@ -162,6 +174,14 @@ impl Faults {
     /// After how many of them service was not restored by the end of the run.
     pub fn censored(&self) -> usize {
         self.0.iter().filter(|fault| fault.is_censored).count()
+    }
+
+    /// Such as ` (1 of 40 never restored)`; empty if all were.
+    pub fn unrestored_remark(&self) -> String {
+        match self.censored() {
+            0 => String::new(),
+            count => format!(" ({count} of {} never restored)", self.len()),
+        }
     }
 
     /// Seconds, and the share of the faults that were detected by then, as stairs. They end below

@@ -23,6 +23,7 @@ use crate::rating::fate::Failures;
 use crate::rating::recovery::{RECOVERY_FILE, Recovery};
 use crate::stages::answer::Effort;
 pub use crate::stages::answer::family::{ByFault, Family, HarmedCase, Sensitivity, WeakPoint};
+use crate::stages::answer::price::Price;
 use crate::stages::attack::StressTest;
 use crate::stages::explain::held_back::HeldBack;
 use crate::stages::front::Point;
@@ -185,7 +186,7 @@ impl History {
         history.map(Some).ok_or_else(|| unreadable(HISTORY, "a column is missing".to_owned()))
     }
 
-    fn of(generations: &Columns, history: &Columns) -> Option<History> {
+    pub(super) fn of(generations: &Columns, history: &Columns) -> Option<History> {
         let mut objectives = Vec::new();
         let mut columns = Vec::new();
         for (name, baseline) in &generations.numbers {
@@ -257,6 +258,15 @@ impl StoredResult {
     /// # Errors
     /// [`NoRecommendation::Unreadable`].
     pub fn read(folder: &Path) -> Result<Option<StoredResult>, NoRecommendation> {
+        let Some(result) = StoredResult::without_recovery(folder)? else { return Ok(None) };
+        Ok(Some(StoredResult { recovery: read_recovery(folder)?, ..result }))
+    }
+
+    /// The same without the faults of the held-out seeds, which have a file of their own.
+    ///
+    /// # Errors
+    /// [`NoRecommendation::Unreadable`].
+    pub fn without_recovery(folder: &Path) -> Result<Option<StoredResult>, NoRecommendation> {
         let path = folder.join(RESULT_FILE);
         if !path.is_file() {
             return Ok(None);
@@ -270,9 +280,20 @@ impl StoredResult {
         }
         let (mut stored, inputs) = Stored::read(folder)?;
         upgrade::result(folder, &mut findings, &mut stored);
-        let recovery = read_recovery(folder)?;
         let Stored { verdict, changes: overrides, .. } = stored;
-        Ok(Some(StoredResult { inputs, verdict, overrides, findings, recovery }))
+        Ok(Some(StoredResult { inputs, verdict, overrides, findings, recovery: None }))
+    }
+
+    /// The price of the changes, in the sentences of the report. What a warning says is left out.
+    pub fn prices(&self) -> Vec<String> {
+        Price {
+            comparisons: &self.findings.conditions,
+            family: self.findings.family.as_ref(),
+            stress: self.findings.stress.as_ref(),
+            recovery: self.recovery.as_ref(),
+            warnings: &self.verdict.warnings,
+        }
+        .sentences()
     }
 
     /// Baseline and winner under the scenario's own faults.

@@ -143,7 +143,7 @@ pub(super) fn write(folder: &Path, plan: &SearchPlan) -> Result<(), FileError> {
         baseline: plan.baseline.clone(),
         request: plan.request.clone(),
         start: stored_changes(plan, &plan.start),
-        campaign: plan.campaign().map(Frozen::of),
+        campaign: plan.campaign().filter(|_| plan.request.constraints.is_empty()).map(Frozen::of),
     };
     files::replace(
         &folder.join(FILE),

@@ -184,7 +184,7 @@ fn of_summary(summary: &Summary) -> Option<HeldOut> {
     })
 }
 
-fn check_end(table: &Path) -> Result<(), Box<dyn Error>> {
+pub(super) fn check_end(table: &Path) -> Result<(), Box<dyn Error>> {
     let (mut file, mut end) = (File::open(table)?, [0; 4]);
     let read = file.seek(SeekFrom::End(-4)).and_then(|_| file.read_exact(&mut end));
     if read.is_ok() && end == PARQUET_END { Ok(()) } else { Err("the file is cut short".into()) }

@@ -426,7 +426,9 @@ fn objection_of_gate(
 pub(crate) fn plan_of(path: &Path, stored: &StoredResult) -> Result<SearchPlan, SearchError> {
     let findings = &stored.findings;
     let (mut inputs, _) = Stored::read(path)?;
-    if let Some(campaign) = inputs.take_campaign(&stored.inputs, path)? {
+    if findings.request.constraints.is_empty()
+        && let Some(campaign) = inputs.take_campaign(&stored.inputs, path)?
+    {
         return Ok(SearchPlan::of_campaign(&campaign, !findings.request.no_stress)?);
     }
     let mut request = findings.request.clone();

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use hms_evolve::proof::{CONFIDENCE, Friedman, estimate};
+use hms_results::export::Sheet;
 use hms_results::plots::{Chart, ChartCurve};
 use hms_results::{Columns, ResultsError};
 
@@ -12,6 +13,7 @@ use crate::Objective;
 use crate::campaign::compared::slug;
 use crate::charts::WINNERS;
 use crate::charts::rows::Rows;
+use crate::result::about::About;
 
 /// The width over which the winners of one algorithm are spread.
 const SPREAD: f64 = 0.4;
@@ -70,7 +72,34 @@ pub fn charts(folder: &Path) -> Result<Vec<(String, Chart)>, ResultsError> {
         winners.remarks.extend(broken.map(|(at, _)| (*at, "breaks a constraint".to_owned())));
         winners.curves.push(ChartCurve { points, dots: true, marked: true, ..blank });
     }
+    convergence.measurements = Some(sheet(folder, &rows, &convergence.up, false));
+    winners.measurements = Some(sheet(folder, &rows, &winners.up, true));
     Ok(vec![("convergence".to_owned(), convergence), (WINNERS.to_owned(), winners)])
+}
+
+/// A row for each leader, or only for each winner, with the seed of its search.
+fn sheet(folder: &Path, rows: &Rows<'_>, up: &str, only_winners: bool) -> Sheet {
+    let (names, is_winner) = (rows.texts("algorithm"), rows.numbers("winner"));
+    let kept = || (0..names.len()).filter(|row| !only_winners || is_winner.get(*row) == Some(&1.0));
+    let numbers = |column: &str| {
+        let values = rows.numbers(column);
+        kept().map(move |row| values.get(row).copied())
+    };
+
+    // All algorithms have the same seed in a repetition.
+    let mut seeds = BTreeMap::new();
+    let seed = |(row, repetition): (usize, Option<f64>)| {
+        let repetition = repetition? as usize;
+        let read = || Some(About::read(&folder_of(folder, names[row], repetition))?.seed);
+        seeds.entry(repetition).or_insert_with(read).clone()
+    };
+    Sheet::default()
+        .texts("method", kept().map(|row| Some(names[row])))
+        .numbers("repetition", numbers("repetition"))
+        .texts("search_seed", kept().zip(numbers("repetition")).map(seed))
+        .numbers("fresh_seeds", numbers("seeds"))
+        .numbers("trials", numbers("trials"))
+        .numbers(up, numbers("loss"))
 }
 
 /// The folder of a search in a comparison. `repetition` counts from 1.

@@ -4,8 +4,10 @@
 use hms_machine::format::compact;
 use hms_machine::sort::SharedSort;
 use hms_results::Columns;
+use hms_results::export::Sheet;
 use hms_results::plots::{Chart, ChartCurve, CurveRole};
 
+use super::measurements::{self, Measurement};
 use super::rows::Rows;
 use super::{YOURS, axis_name, dots};
 use crate::goals::objective::Objective;
@@ -22,12 +24,25 @@ const SETBACK_MIN: f64 = 0.03;
 /// A reference is drawn if it is worse than the baseline by no more than this share.
 const ROOM_MIN: f64 = 0.25;
 
-/// Also returns whether the values are percentages, which needs a baseline above 0.
+/// The place of the color of the marks at which a leader was replaced.
+const REPLACED_COLOR: usize = 4;
+const BEST: &str = "best candidate so far";
+const PRESET: &str = "best preset";
+
+/// The chart of one objective.
+pub(super) struct Convergence {
+    pub(super) chart: Chart,
+    /// Whether its values are percentages, which needs a baseline above 0.
+    pub(super) is_relative: bool,
+    /// What its lines and dots stand for.
+    pub(super) measurements: Vec<Measurement>,
+}
+
 pub(super) fn chart(
     objective: &Objective,
     [generations, history]: [&Columns; 2],
     verdict: &Rows<'_>,
-) -> (Chart, bool) {
+) -> Convergence {
     let column = objective.column();
     let generations = Rows::all(generations);
     let verdict = verdict.with("figure", column).with("condition", Condition::Scenario.key());
@@ -60,7 +75,7 @@ pub(super) fn chart(
         stairs(&format!("{YOURS}, search seeds"), CurveRole::Baseline, &trials, &bases, end)
     };
     let presets = scaled(&of_generations("preset"));
-    let mut references = vec![stairs("best preset", CurveRole::Reference, &trials, &presets, end)];
+    let mut references = vec![stairs(PRESET, CurveRole::Reference, &trials, &presets, end)];
     for (name, value) in
         on_search_seeds.texts("stack").into_iter().zip(on_search_seeds.values(objective))
     {
@@ -87,23 +102,50 @@ pub(super) fn chart(
         intervals.extend(winner.intervals("", objective));
     }
     let shown = scaled(&values);
-    let mut best = stairs("best candidate so far", CurveRole::Data, &trials, &shown, end);
+    let mut best = stairs(BEST, CurveRole::Data, &trials, &shown, end);
     let intervals = intervals.into_iter().enumerate();
     best.interval =
         intervals.flat_map(|(step, ends)| [ends.map(|end| factor_at(step) * end); 2]).collect();
 
-    let setback = |step: usize| {
+    let mut measurements = Vec::new();
+    for (series, side) in [(BEST, "best"), (YOURS, "base"), (PRESET, "preset")] {
+        let steps = if series == BEST { shown.clone() } else { scaled(&of_generations(side)) };
+        let rows = generations.numbers("trials").into_iter().zip(steps).enumerate();
+        measurements.extend(rows.map(|(step, (trials, value))| Measurement {
+            series: series.to_owned(),
+            sample: SEARCH,
+            seeds: generations.seeds(),
+            trials: Some(trials),
+            value,
+            interval: best.interval.get(2 * step).copied().filter(|_| series == BEST),
+        }));
+    }
+    let held_out_factor = held_out_base.map_or(1.0, factor);
+    measurements.extend(of_verdict(objective, &verdict, SEARCH, factor_at(bases.len())));
+    measurements.extend(of_verdict(objective, &verdict, HELD_OUT, held_out_factor));
+    measurements.retain(|measurement| measurement.value.is_finite());
+
+    // A sentence beside the line would seem to be about the winner, so it stands in the caption.
+    let mut replaced = dots("leader replaced", CurveRole::Data, Vec::new());
+    replaced.color = Some(REPLACED_COLOR);
+    let mut setbacks = String::new();
+    for step in 1..values.len() {
+        let change = [values[step - 1], values[step]];
         let is_winner = step == generations.numbers("trials").len();
-        let cause = why_it_falls(
-            objective,
-            &Rows::all(history),
-            [values[step - 1], values[step]],
-            is_winner,
-        )?;
-        Some(([trials[step], shown[step]], cause))
-    };
-    let mut remarks = Vec::from_iter((1..values.len()).filter_map(setback));
-    remarks.dedup_by(|later, earlier| later.1 == earlier.1);
+        if worse_is_up(objective) * (change[1] - change[0]) <= 0.0 {
+            continue;
+        } else if let Some(cause) = why_replaced(objective, &Rows::all(history), change[0]) {
+            let when = if is_winner {
+                "In the last checks".to_owned()
+            } else {
+                format!("At trial {}", trials[step])
+            };
+            replaced.points.push([trials[step], shown[step]]);
+            setbacks += &format!(". {when}, a leader was replaced since it {cause}");
+        } else if is_winner && (change[1] / change[0] - 1.0).abs() >= SETBACK_MIN {
+            setbacks += ". The last checks have cost a part of the gain";
+        }
+    }
 
     let mut curves = vec![best, baseline];
     let far = take_far_worse(&mut references, &curves, objective);
@@ -112,23 +154,49 @@ pub(super) fn chart(
         .iter()
         .map(|(name, value)| format!(". Off the scale: {name}, at {}{unit}", compact(*value)));
     curves.extend(references);
-    let factor = held_out_base.map_or(1.0, factor);
-    curves.extend(held_out_dots(objective, &held_out, is_relative, [HELD_OUT_AT * last, factor]));
+    curves.push(replaced);
+    let place = [HELD_OUT_AT * last, held_out_factor];
+    curves.extend(held_out_dots(objective, &held_out, is_relative, place));
     curves.retain(|curve| curve.points.iter().any(|[_, value]| value.is_finite()));
+    let up = if is_relative { relative_name(objective) } else { axis_name(objective) };
+    let sheet = measurements::add_to(Sheet::default(), &up, &Vec::from_iter(&measurements));
     let chart = Chart {
         title: "Convergence".to_owned(),
         subtitle: subtitle(
             generations.seeds(),
             held_out.with("stack", BASELINE).seeds(),
             has_winner,
-        ) + &String::from_iter(far),
+        ) + &setbacks
+            + &String::from_iter(far),
         across: "trials".to_owned(),
-        up: if is_relative { relative_name(objective) } else { axis_name(objective) },
+        up,
         curves,
-        remarks,
+        measurements: Some(sheet),
         ..Chart::default()
     };
-    (chart, is_relative)
+    Convergence { chart, is_relative, measurements }
+}
+
+/// What the verdict has measured on a sample, times a `factor`.
+fn of_verdict(
+    objective: &Objective,
+    verdict: &Rows<'_>,
+    sample: &'static str,
+    factor: f64,
+) -> Vec<Measurement> {
+    let rows = verdict.with("sample", sample);
+    let measurement = |stack: &str| {
+        let row = rows.with("stack", stack);
+        Some(Measurement {
+            series: if stack == BASELINE { YOURS } else { stack }.to_owned(),
+            sample,
+            seeds: row.seeds(),
+            trials: None,
+            value: factor * row.values(objective).pop()?,
+            interval: row.intervals("", objective).pop().map(|ends| ends.map(|end| factor * end)),
+        })
+    };
+    rows.texts("stack").into_iter().filter_map(measurement).collect()
 }
 
 /// Takes the references away that would flatten the curves of the search, and returns the name and the
@@ -161,26 +229,16 @@ pub(super) fn relative_name(objective: &Objective) -> String {
     format!("{}, in % of yours on the same seeds", objective.label())
 }
 
-/// Why the best value has got worse, if it has: mostly since the leader has proved harmful.
-fn why_it_falls(
-    objective: &Objective,
-    history: &Rows<'_>,
-    [before, after]: [f64; 2],
-    is_winner: bool,
-) -> Option<String> {
-    if worse_is_up(objective) * (after - before) <= 0.0 {
-        return None;
-    }
-
+/// What was found against the leader with this value, in the past tense.
+fn why_replaced(objective: &Objective, history: &Rows<'_>, leader: f64) -> Option<String> {
     let values = history.scaled(&format!("shared_{}", objective.column()), objective);
-    let is_unsafe =
-        |fate: &str| [Fate::Harmful, Fate::OverLimit].iter().any(|known| known.name() == fate);
-    let mut candidates = values.into_iter().zip(history.texts("fate")).zip(history.texts("reason"));
-    match candidates.find(|((value, fate), _)| *value == before && is_unsafe(fate)) {
-        Some((_, reason)) => Some(format!("the leader {reason}")),
-        None => (is_winner && (after / before - 1.0).abs() >= SETBACK_MIN)
-            .then(|| "the winner, after its checks".to_owned()),
-    }
+    let cause = |(fate, reason): (&str, &str)| {
+        let pasts = [(Fate::Harmful, "did harm"), (Fate::OverLimit, "exceeded a limit")];
+        let (known, past) = pasts.into_iter().find(|(known, _)| known.name() == fate)?;
+        Some(reason.replacen(known.phrase(), past, 1))
+    };
+    let fates = history.texts("fate").into_iter().zip(history.texts("reason"));
+    fates.zip(values).filter(|(_, value)| *value == leader).find_map(|(fate, _)| cause(fate))
 }
 
 /// The winner and a second answer on the held-out seeds, `at` so many trials and times a `factor`.
@@ -266,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn the_harm_is_named_where_the_leader_falls_back() {
+    fn a_replaced_leader_gets_a_mark_and_its_harm_is_told_in_the_past_tense() {
         let numbers = |columns: &[(&str, [f64; 3])]| Columns {
             rows: 3,
             numbers: columns.iter().map(|(name, values)| ((*name).into(), values.into())).collect(),
@@ -285,11 +343,14 @@ mod tests {
         history.texts =
             texts.map(|(name, values)| (name.into(), values.map(Into::into).into())).into();
 
-        let (chart, _) = chart(
+        let Convergence { chart, .. } = chart(
             &Objective::error_rate(),
             [&generations, &history],
             &Rows::all(&Columns::default()),
         );
-        assert_eq!(chart.remarks, [([430.0, 75.0], "the leader does harm in a surge".to_owned())]);
+        let mark = chart.curves.iter().find(|curve| curve.name == "leader replaced").unwrap();
+        assert_eq!((&mark.points[..], &chart.remarks[..]), (&[[430.0, 75.0]][..], &[][..]));
+        let sentence = "At trial 430, a leader was replaced since it did harm in a surge";
+        assert!(chart.subtitle.ends_with(sentence), "{}", chart.subtitle);
     }
 }

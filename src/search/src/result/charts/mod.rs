@@ -6,6 +6,7 @@
 mod convergence;
 mod curves;
 mod evolution;
+mod measurements;
 mod mechanisms;
 mod recovery;
 pub(crate) mod rows;
@@ -20,11 +21,13 @@ pub use self::evolution::{Evolution, Individual, Spread};
 pub use self::recovery::{OfFault, Time, phases};
 use self::rows::Rows;
 pub use self::together::{HELD_OUT, Method, Searched, Together, spread};
-use super::folder::{History, is_in, read_recovery};
+use super::folder::{History, has_ended, is_in, read_recovery};
+use super::listing::check_end;
 use super::upgrade;
 use super::verdict_tables::{BASELINE, OPTIMIZED, VALIDATION};
 use crate::goals::objective::Objective;
 pub use crate::rating::fate::Fate;
+use crate::rating::recovery::Recovery;
 use crate::storage::no_recommendation::NoRecommendation;
 use crate::storage::tables::{CURVES, FRONT, GENERATIONS, HISTORY, VERDICT};
 
@@ -47,11 +50,9 @@ pub struct Charts {
     pub curves: Vec<(String, Vec<Chart>)>,
     /// The Pareto front in the first two objectives, if there are several.
     pub front: Option<Chart>,
-    /// The times to detect of the held-out faults, before and after.
-    pub detection: Option<Chart>,
-    /// Their times to restore service.
-    pub restoration: Option<Chart>,
-    /// The times to restore service after each named fault.
+    /// The faults of the held-out seeds, before and after.
+    pub recovery: Option<Recovery>,
+    /// Their times to restore service: of all, and then of each name if there are several.
     pub restorations: Vec<OfFault>,
     /// The same for the times to detect.
     pub detections: Vec<OfFault>,
@@ -64,42 +65,68 @@ impl Charts {
     /// # Errors
     /// [`NoRecommendation::Unreadable`].
     pub fn read(folder: &Path) -> Result<Option<Charts>, NoRecommendation> {
+        let (charts, damage) = Charts::salvage(folder);
+        match damage.into_iter().next() {
+            Some(first) => Err(first),
+            None => Ok(folder.join(GENERATIONS).is_file().then_some(charts)),
+        }
+    }
+
+    /// The charts of those files that can be read, and why the others cannot.
+    pub fn salvage(folder: &Path) -> (Charts, Vec<NoRecommendation>) {
+        let mut damage = Vec::new();
+        let tables = [GENERATIONS, HISTORY, FRONT, VERDICT, CURVES].map(|file| {
+            read_if_there(folder, file).map_err(|error| damage.push(error)).unwrap_or_default()
+        });
+        let [generations, history, finalists, verdict, curves] = tables;
         if !is_in(folder) && folder.join(GENERATIONS).is_file() {
-            let [generations, history, finalists] =
-                [GENERATIONS, HISTORY, FRONT].map(|file| read_if_there(folder, file));
-            return Ok(Some(upgrade::charts(&generations?, &history?, &finalists?)));
+            return (upgrade::charts(&generations, &history, &finalists), damage);
         }
 
-        let Some(History { objectives, .. }) = History::read(folder)? else { return Ok(None) };
-        let [generations, verdict, curves] =
-            [GENERATIONS, VERDICT, CURVES].map(|file| read_if_there(folder, file));
-        let generations = generations?;
-        let verdict = verdict?;
+        let objectives = match History::of(&generations, &history) {
+            Some(history) => history.objectives,
+            None => {
+                let is_expected = folder.join(GENERATIONS).is_file() || has_ended(folder);
+                if damage.is_empty() && is_expected {
+                    let file = if generations.rows == 0 { GENERATIONS } else { HISTORY };
+                    let path = folder.join(file);
+                    let cause =
+                        if path.is_file() { "a column is missing" } else { "it is missing" };
+                    damage.push(NoRecommendation::Unreadable { path, cause: cause.to_owned() });
+                }
+                let bases = Rows::all(&generations).all_with("base_");
+                bases.into_iter().filter_map(|(name, _)| Objective::stored(name, false)).collect()
+            }
+        };
         let verdict = Rows::all(&verdict);
-        let recovery = read_recovery(folder)?;
+        let recovery =
+            read_recovery(folder).map_err(|error| damage.push(error)).unwrap_or_default();
         let sides = Vec::from_iter(recovery.iter().map(|recovery| (OPTIMIZED, 0, recovery)));
-        let history = read_if_there(folder, HISTORY)?;
-        let convergence =
-            |objective| convergence::chart(objective, [&generations, &history], &verdict);
+        let convergence = |objective| {
+            let found = convergence::chart(objective, [&generations, &history], &verdict);
+            (found.chart, found.is_relative)
+        };
         let (convergence, is_relative) = objectives.iter().map(convergence).unzip();
         let has_ended = verdict.seeds().is_some();
         let front = match front(&objectives, &verdict) {
-            None if objectives.len() > 1 => upgrade::front(&read_if_there(folder, FRONT)?),
+            None if objectives.len() > 1 => upgrade::front(&finalists),
             front => front,
         };
-        Ok(Some(Charts {
+        let charts = Charts {
             convergence,
             is_relative,
-            evolution: Evolution::of(&objectives, &history, &generations, has_ended),
-            curves: curves::charts(&objectives, &Rows::all(&curves?)),
+            evolution: (history.rows > 0 && generations.rows > 0)
+                .then(|| Evolution::of(&objectives, &history, &generations, has_ended))
+                .flatten(),
+            curves: curves::charts(&objectives, &Rows::all(&curves)),
             front,
-            detection: recovery::distribution(&sides, Time::Detect),
-            restoration: recovery::distribution(&sides, Time::Restore),
             restorations: recovery::by_fault(&sides, Time::Restore),
             detections: recovery::by_fault(&sides, Time::Detect),
             mechanisms: mechanisms::all(&objectives, &Rows::all(&generations)),
             objectives,
-        }))
+            recovery,
+        };
+        (charts, damage)
     }
 
     /// Those of the first objective, each with the name of its file without the ending.
@@ -109,10 +136,9 @@ impl Charts {
         let evolution = evolution.map(|(tree, objective)| tree.chart(objective, 0, tree.leader));
         let mut all = vec![self.convergence.first(), evolution.as_ref(), self.front.as_ref()];
         all.extend(curves.chain(std::iter::repeat(None)).take(CURVES_MAX));
-        all.extend([self.detection.as_ref(), self.restoration.as_ref()]);
-        // With one name, the chart of all faults says the same.
-        let faults = self.restorations.iter().filter(|_| self.restorations.len() > 1);
-        all.extend(faults.map(|fault| Some(&fault.chart)).take(FAULTS_MAX));
+        let firsts = [self.detections.first(), self.restorations.first()];
+        let named = self.restorations.iter().skip(1).take(FAULTS_MAX).map(Some);
+        all.extend(firsts.into_iter().chain(named).map(|fault| Some(&fault?.chart)));
         names()
             .into_iter()
             .zip(all)
@@ -143,7 +169,8 @@ fn read_if_there(folder: &Path, file: &str) -> Result<Columns, NoRecommendation>
     if !path.is_file() {
         return Ok(Columns::default());
     }
-    Columns::read(&path)
+    check_end(&path)
+        .and_then(|()| Ok(Columns::read(&path)?))
         .map_err(|error| NoRecommendation::Unreadable { path, cause: error.to_string() })
 }
 

@@ -1,11 +1,17 @@
 //! The faults of the held-out seeds, before and after.
 
-use hms_machine::statistics::mean;
+use hms_machine::statistics::{mean, wilson_interval};
+use hms_results::export::Sheet;
 use hms_results::plots::{BASELINE_COLOR, Bars, Chart, ChartCurve};
 use hms_study::units::time_text;
 
 use super::YOURS;
 use crate::rating::recovery::{Faults, Recovery, Times};
+
+/// The standard errors on either side of a 95 % interval.
+const Z_95: f64 = 1.96;
+/// The place of the color of the line at 100 %.
+const CEILING_COLOR: usize = 6;
 
 /// Which time of a fault is meant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -17,11 +23,11 @@ pub enum Time {
     Detect,
 }
 
-/// The recovery from the faults of one name.
+/// The recovery from the faults of one name, or from all.
 #[derive(Clone, Debug)]
 pub struct OfFault {
-    /// That name.
-    pub name: String,
+    /// That name; `None` for all.
+    pub name: Option<String>,
     /// The mean times with the baseline and with the first result, in words.
     pub means: String,
     /// Whether that result restores service later.
@@ -42,6 +48,14 @@ impl Time {
         }
     }
 
+    /// What has happened when it ends, and what that means.
+    fn end(self) -> (&'static str, &'static str) {
+        match self {
+            Time::Restore => ("restored", "the last failed, stalled or fallback request"),
+            Time::Detect => ("detected", "the first alarm"),
+        }
+    }
+
     /// That of a fault, and whether it is only a lower bound.
     fn of(self, fault: &Times) -> Option<(f64, bool)> {
         match self {
@@ -58,67 +72,97 @@ impl Time {
 }
 
 /// The times of all faults, with the baseline of the first side; `None` if none took any time.
-pub(super) fn distribution(sides: &[Side<'_>], time: Time) -> Option<Chart> {
+fn distribution(sides: &[Side<'_>], time: Time) -> Option<Chart> {
     let baseline = (YOURS, BASELINE_COLOR, &sides.first()?.2.baseline);
     let all = sides.iter().map(|(name, color, recovery)| (*name, *color, &recovery.optimized));
-    let mut curves = Vec::new();
+    let (ended, meaning) = time.end();
+    let (mut curves, mut rows) = (Vec::new(), Vec::new());
     for (name, color, faults) in all.chain([baseline]).filter(|(.., faults)| !faults.is_empty()) {
-        let points = match time {
+        let times = faults.0.iter().filter_map(|fault| Some((name, fault, time.of(fault)?)));
+        let count = times.clone().count();
+        let over = times.clone().filter(|(.., (_, is_bound))| !is_bound).count();
+        rows.extend(times);
+
+        let steps = match time {
             Time::Restore => faults.restore_curve(),
             Time::Detect => faults.detection_curve(),
         };
-        let points =
-            [[0.0, 0.0]].into_iter().chain(points).map(|[time, share]| [time, 100.0 * share]);
-        let (name, color) = (name.to_owned(), Some(color));
-        curves.push(ChartCurve { name, points: points.collect(), color, ..ChartCurve::default() });
+        let mut curve = ChartCurve {
+            name: format!("{name}: {over} of {count} {ended}"),
+            color: Some(color),
+            ..ChartCurve::default()
+        };
+        for [seconds, share] in [[0.0, 0.0]].into_iter().chain(steps) {
+            let (low, high) = wilson_interval(share, count.max(1) as f64, Z_95);
+            curve.points.push([seconds, 100.0 * share]);
+            curve.interval.push([100.0 * low, 100.0 * high]);
+        }
+        curves.push(curve);
     }
 
     // A fault that was not overcome has taken at least until the end of its run.
-    let recoveries = sides.iter().map(|(.., recovery)| &recovery.optimized).chain([baseline.2]);
-    let longest = recoveries
-        .flat_map(|faults| &faults.0)
-        .filter_map(|fault| time.of(fault))
-        .fold(0.0, |most, (time, _)| time.max(most));
+    let longest = rows.iter().fold(0.0, |most, (.., (seconds, _))| seconds.max(most));
+    let mut is_complete = false;
     for curve in &mut curves {
-        curve.points.push([longest, curve.points[curve.points.len() - 1][1]]);
+        let last = curve.points.len() - 1;
+        is_complete |= curve.points[last][1] == 100.0;
+        curve.points.push([longest, curve.points[last][1]]);
+        curve.interval.push(curve.interval[last]);
     }
+    // An axis that ended with the highest curve would make that look complete.
+    curves.extend((!is_complete).then(|| ChartCurve {
+        name: "all faults".to_owned(),
+        points: vec![[0.0, 100.0], [longest, 100.0]],
+        color: Some(CEILING_COLOR),
+        ..ChartCurve::default()
+    }));
+
+    let seed = |fault: &Times| fault.origin.map(|origin| origin.seed.to_string());
+    let sheet = Sheet::default()
+        .texts("stack", rows.iter().map(|(name, ..)| Some(*name)))
+        .texts("fault", rows.iter().map(|(_, fault, _)| Some(fault.label())))
+        .texts("seed", rows.iter().map(|(_, fault, _)| seed(fault)))
+        .numbers("time (s)", rows.iter().map(|(.., (seconds, _))| Some(*seconds)))
+        .numbers("censored", rows.iter().map(|(.., (_, is_bound))| Some(f64::from(*is_bound))));
     (longest > 0.0).then(|| Chart {
         title: time.title().to_owned(),
-        subtitle: "Faults of the held-out seeds. Censored times keep a curve below 100 %"
-            .to_owned(),
+        subtitle: format!("Held-out faults, with 95 % bands. A time ends with {meaning}"),
         across: "time (s)".to_owned(),
-        up: "share of the faults (%)".to_owned(),
+        up: format!("faults {ended} (%)"),
         curves,
+        measurements: Some(sheet),
         ..Chart::default()
     })
 }
 
-/// The same for each name of a fault.
+/// The times of all faults, and then those of each name if there are several.
 pub(super) fn by_fault(sides: &[Side<'_>], time: Time) -> Vec<OfFault> {
-    let of_name = |name: String| {
-        let named = Vec::from_iter(sides.iter().map(|(.., recovery)| recovery.of(&name)));
+    let names = sides.first().map(|(.., recovery)| recovery.names()).unwrap_or_default();
+    let has_several = names.len() > 1;
+    let of_name = |name: Option<String>| {
+        let part = |recovery: &Recovery| match &name {
+            Some(name) => recovery.of(name),
+            None => recovery.clone(),
+        };
+        let parts = Vec::from_iter(sides.iter().map(|(.., recovery)| part(recovery)));
         let sides =
-            Vec::from_iter(sides.iter().zip(&named).map(|(side, faults)| (side.0, side.1, faults)));
-        let chart = distribution(&sides, time)?;
+            Vec::from_iter(sides.iter().zip(&parts).map(|(side, faults)| (side.0, side.1, faults)));
+        let mut chart = distribution(&sides, time)?;
 
         let [before, after] =
-            [&named[0].baseline, &named[0].optimized].map(|faults| time.mean_text(faults));
-        let is_slower = time == Time::Restore && named[0].price(&name).is_some();
+            [&parts[0].baseline, &parts[0].optimized].map(|faults| time.mean_text(faults));
+        let price = name.as_ref().and_then(|name| parts[0].price(name));
+        let is_slower = time == Time::Restore && price.is_some();
         let remark = if is_slower { ", slower" } else { "" };
         let means = format!("{} → {}{remark}", before?, after?);
-        let chart = Chart {
-            title: format!("{} ({name})", chart.title),
-            subtitle: format!("Mean: {means}. {}", chart.subtitle),
-            ..chart
-        };
+        chart.subtitle = format!("Mean: {means}. {}", chart.subtitle);
+        if let Some(name) = name.as_ref().filter(|_| has_several) {
+            chart.title += &format!(" ({name})");
+        }
         Some(OfFault { name, means, is_slower, chart })
     };
-    sides
-        .first()
-        .into_iter()
-        .flat_map(|(.., recovery)| recovery.names())
-        .filter_map(of_name)
-        .collect()
+    let all = has_several.then_some(None);
+    all.into_iter().chain(names.into_iter().map(Some)).filter_map(of_name).collect()
 }
 
 /// Where the time to restore service goes, by named fault; `None` if users noticed no fault.
@@ -126,8 +170,10 @@ pub fn phases(recovery: &Recovery) -> Option<Bars> {
     let mut bars = Vec::new();
     for (before, after) in recovery.baseline.phases().into_iter().zip(recovery.optimized.phases()) {
         if before.1.iter().chain(&after.1).any(|time| *time > 0.0) {
-            bars.push((format!("{}: before", before.0), before.1.to_vec()));
-            bars.push(("after".to_owned(), after.1.to_vec()));
+            let Recovery { baseline, optimized } = recovery.of(&before.0);
+            let [was, is] = [baseline, optimized].map(|faults| faults.unrestored_remark());
+            bars.push((format!("{}: before{was}", before.0), before.1.to_vec()));
+            bars.push((format!("after{is}"), after.1.to_vec()));
         }
     }
     (!bars.is_empty()).then(|| Bars {

@@ -2,9 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use hms_results::export::Sheet;
 use hms_results::plots::{Chart, ChartCurve, CurveRole};
 
-use super::convergence::{self, HELD_OUT_AT, WINNER_UNTIL, relative_name};
+use super::convergence::{self, Convergence, HELD_OUT_AT, WINNER_UNTIL, relative_name};
+use super::measurements::{self, Measurement};
 use super::recovery::{self, OfFault, Time};
 use super::rows::Rows;
 use super::{YOURS, dots, read_if_there};
@@ -13,7 +15,7 @@ use crate::rating::recovery::{Faults, Recovery};
 use crate::result::folder::{History, StoredResult};
 use crate::result::listing::{HeldOut, Listed, State};
 use crate::storage::no_recommendation::NoRecommendation;
-use crate::storage::tables::{GENERATIONS, HISTORY};
+use crate::storage::tables::{GENERATIONS, HISTORY, VERDICT};
 
 /// What follows the name of a method in that of its winners.
 pub const HELD_OUT: &str = ", held-out";
@@ -29,8 +31,8 @@ pub struct Searched {
     pub objective: Objective,
     seed: Option<u64>,
     problem: Option<u64>,
-    /// Where its leader has fallen back, and why.
-    remarks: Vec<([f64; 2], String)>,
+    /// The data of its own chart of convergence.
+    measurements: Vec<Measurement>,
     /// The trials after each generation, and the best value then in percent of the baseline's.
     steps: Vec<[f64; 2]>,
     held_out: Option<HeldOut>,
@@ -74,13 +76,13 @@ impl Searched {
         let Some(History { mut objectives, .. }) = History::read(folder)? else { return Ok(None) };
         let objective = objectives.swap_remove(0);
 
-        let [generations, history] =
-            [GENERATIONS, HISTORY].map(|table| read_if_there(folder, table));
-        let (chart, is_relative) = convergence::chart(
-            &objective,
-            [&generations?, &history?],
-            &Rows::all(&Default::default()),
-        );
+        let [generations, history, verdict] =
+            [GENERATIONS, HISTORY, VERDICT].map(|table| read_if_there(folder, table));
+        let tables = [&generations?, &history?];
+        let Convergence { chart, is_relative, .. } =
+            convergence::chart(&objective, tables, &Rows::all(&Default::default()));
+        let measurements =
+            convergence::chart(&objective, tables, &Rows::all(&verdict?)).measurements;
         let best = chart.curves.first().filter(|best| is_relative && best.role == CurveRole::Data);
         let Some(best) = best else { return Ok(None) };
 
@@ -95,7 +97,7 @@ impl Searched {
             objective,
             seed: listed.seed,
             problem: listed.problem,
-            remarks: chart.remarks.clone(),
+            measurements,
             steps: best.points.iter().step_by(2).copied().collect(),
             held_out: if let State::Ended(held_out) = &listed.state {
                 held_out.clone()
@@ -159,7 +161,6 @@ impl Together {
         curves.push(ChartCurve { dots: false, ..yours });
         curves.retain(|curve| !curve.points.is_empty());
 
-        let alone = methods.iter().filter(|method| method.searches.len() == 1);
         together.convergence = Chart {
             title: "Convergence".to_owned(),
             subtitle: "Lines: median and range on the search seeds. Dots: what each search recommends, on held-out seeds".to_owned(),
@@ -167,7 +168,7 @@ impl Together {
             up: relative_name(objective),
             bands: Vec::from_iter((end > last).then_some((last.midpoint(WINNER_UNTIL * last), end))),
             curves,
-            remarks: alone.flat_map(|method| method.searches[0].remarks.clone()).collect(),
+            measurements: Some(sheet(objective, methods)),
             ..Chart::default()
         };
         together.rank(objective, methods);
@@ -212,6 +213,21 @@ impl Together {
             pooled.iter().map(|(method, recovery)| (method.name.as_str(), method.color, recovery));
         self.faults = recovery::by_fault(&Vec::from_iter(sides), Time::Restore);
     }
+}
+
+/// The measurements of all searches, each with its method and the seed of its search.
+fn sheet(objective: &Objective, methods: &[Method<'_>]) -> Sheet {
+    let mut rows = Vec::new();
+    for method in methods {
+        for search in &method.searches {
+            rows.extend(search.measurements.iter().map(|row| (&method.name, search.seed, row)));
+        }
+    }
+    let sheet = Sheet::default()
+        .texts("method", rows.iter().map(|(method, ..)| Some(*method)))
+        .texts("search_seed", rows.iter().map(|(_, seed, _)| seed.map(|seed| seed.to_string())));
+    let all: Vec<&Measurement> = rows.iter().map(|(.., row)| *row).collect();
+    measurements::add_to(sheet, &relative_name(objective), &all)
 }
 
 impl Method<'_> {

@@ -2,6 +2,7 @@
 //! their words and figures from here.
 
 pub(crate) mod family;
+pub(crate) mod price;
 pub(crate) mod sentences;
 pub(crate) mod study;
 
@@ -9,16 +10,16 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use hms_machine::format::compact;
-use hms_machine::sort::SharedSort;
 use hms_settings::System;
 use hms_study::outcomes::Setback;
 use hms_study::units::{percent, time_text};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use self::price::Price;
 use self::sentences::KEEP;
 use self::study::Study;
-use super::attack::{StressFinding, StressTest};
+use super::attack::StressTest;
 use super::evolve::SearchEnd;
 use super::evolve::course::Leader;
 use super::explain::curves::OnSearchSeeds;
@@ -37,10 +38,6 @@ use crate::rating::recovery::Recovery;
 
 /// Wasted work that exceeds the error rate by this much looks like a mistake, and gets a note.
 const WASTE_SURPRISING: f64 = 0.25;
-/// The least rise of an error rate that is a price.
-const ERRORS_SHOWN: f64 = 0.001;
-/// The least price of a cost that is named, as a share of the baseline's loss.
-const PRICE_SHOWN: f64 = 0.005;
 
 /// The result of a search.
 #[derive(Clone, Debug)]
@@ -208,19 +205,10 @@ impl SearchResult {
         notes.extend(self.assumptions.iter().cloned());
         notes.extend(self.additions.clone());
         notes.extend(self.baseline_note.clone());
-        let Recovery { baseline, optimized } = &self.recovery;
         let restores = |outcome: &Outcome| outcome.objective.column().starts_with("restore");
         let shows_time = self.confirmation.in_scenario().baseline.healing.is_some()
             || self.confirmation.outcomes.iter().any(restores);
-        if shows_time && baseline.censored() + optimized.censored() > 0 {
-            notes.push(format!(
-                "Service was not restored by the end of the run after {} of {} faults with your \
-                 settings, and after {} optimized. The true times are longer.",
-                baseline.censored(),
-                baseline.len(),
-                optimized.censored()
-            ));
-        }
+        notes.extend(self.recovery.unrestored_text().filter(|_| shows_time));
         let sides = self.confirmation.in_scenario();
         let times = [&sides.baseline, &sides.optimized].map(|side| side.healing?.time_to_restore);
         if let [Some(before), Some(after)] = times {
@@ -352,63 +340,17 @@ impl SearchResult {
         by_fault.chain(others.map(row)).collect()
     }
 
-    /// The price of the changes: fallback responses, the faults under which users fare worse (the
-    /// greatest rise first), and what the operator pays. What a warning says is left out.
+    /// The price of the changes in sentences. What a warning says is left out.
     pub fn prices(&self) -> Vec<String> {
-        let mut rises = Vec::new();
-        for kind in self.confirmation.family.iter().flat_map(|family| &family.by_fault) {
-            let [before, after] = [kind.baseline, kind.optimized].map(percent);
-            let text = format!("When {}: error rate {before} → {after}.", kind.fault);
-            rises.push((kind.optimized - kind.baseline, text));
+        let Confirmation { comparisons, family, .. } = &self.confirmation;
+        Price {
+            comparisons,
+            family: family.as_ref(),
+            stress: self.stress.as_ref(),
+            recovery: Some(&self.recovery),
+            warnings: &self.warnings(),
         }
-        for Comparison { condition, baseline, optimized, .. } in &self.confirmation.comparisons[1..]
-        {
-            let [before, after] = [baseline.error_rate, optimized.error_rate].map(percent);
-            let text = format!("Error rate {}: {before} → {after}.", condition.phrase());
-            rises.push((optimized.error_rate - baseline.error_rate, text));
-        }
-        rises.retain(|(rise, _)| *rise >= ERRORS_SHOWN);
-        rises.shared_sort_by(|(first, _), (second, _)| second.total_cmp(first));
-
-        let under_stress = self.stress.iter().flat_map(|stress| &stress.cases);
-        let is_told = |setback: &Setback| self.confirmation.setbacks.contains(setback);
-        let under_stress = under_stress
-            .filter(|finding| finding.setback.as_ref().is_some_and(|setback| !is_told(setback)));
-        let mut prices = Vec::from_iter(self.more_fallbacks());
-        prices.extend(under_stress.map(StressFinding::sentence));
-        prices.extend(rises.into_iter().map(|(_, text)| text));
-        prices.extend(self.slower_recoveries());
-        prices.extend(self.costs());
-        prices
-    }
-
-    /// The rise in fallback responses, which the error rate does not show.
-    fn more_fallbacks(&self) -> Option<String> {
-        let comparison @ Comparison { baseline, optimized, .. } = self.confirmation.in_scenario();
-        let is_notable = optimized.fallback_rate - baseline.fallback_rate >= ERRORS_SHOWN
-            || comparison.fallbacks_in_gain().is_some();
-        let [before, after] = [baseline.fallback_rate, optimized.fallback_rate].map(percent);
-        is_notable.then(|| format!("Requests with only a fallback response: {before} → {after}."))
-    }
-
-    /// The costs that rise by enough to take a part of the gain.
-    fn costs(&self) -> Option<String> {
-        let Comparison { baseline, optimized, violated, .. } = self.confirmation.in_scenario();
-        let mut rises = Vec::new();
-        for cost in Constraint::ALL.into_iter().filter(|cost| !violated.contains(cost)) {
-            let [before, after] = [baseline, optimized].map(|side| cost.of(side));
-            if cost.price().is_some_and(|price| price.of(before, after) >= PRICE_SHOWN) {
-                rises.push(cost.change(before, after));
-            }
-        }
-        (!rises.is_empty()).then(|| format!("In operation: {}.", rises.join("; ")))
-    }
-
-    /// The scenario's own faults after which service is restored later.
-    fn slower_recoveries(&self) -> Vec<String> {
-        let names =
-            self.recovery.names().into_iter().filter(|_| self.confirmation.family.is_none());
-        names.filter_map(|name| self.recovery.price_text(&name)).collect()
+        .sentences()
     }
 
     /// What to know and to do besides the changes: headings, each with its sentences.

@@ -7,7 +7,7 @@ use hms_machine::format::counted;
 use hms_search::charts::Evolution;
 
 use crate::command::Command;
-use crate::pages::optimize::charts::objective_ui;
+use crate::pages::search::charts::objective_ui;
 use crate::theme::{Colors, Size, bold, regular};
 use crate::view::optimization::{Optimization, axis};
 use crate::widgets::card::{note, region};

@@ -1,84 +1,76 @@
-//! The tables of a result: what to change or to try next, the gains and costs, the stress test.
+//! The tables of a result: the changes, the gains and costs, and further advice.
 
 use egui::accesskit::Role;
-use egui::{
-    Align, Label, Layout, Rect, RichText, ScrollArea, Sense, Stroke, Ui, UiBuilder, WidgetInfo,
-    vec2,
-};
+use egui::{Align, Label, Layout, Rect, RichText, Sense, Stroke, Ui, UiBuilder, WidgetInfo, vec2};
 use hms_search::Pick;
 use hms_search::folder::{StoredChange, StoredResult};
 
+use super::section;
 use crate::command::Command;
 use crate::theme::{Colors, Size, bold};
 use crate::view::View;
 use crate::view::optimization::{Advice, Optimization, Outcome, Table};
 use crate::view::page::Page;
-use crate::widgets::card::{note, small, tab, tick};
+use crate::widgets::card::{small, tick};
 use crate::widgets::keys;
 
 const ROW: f32 = 29.0;
-/// The height of a line below a change: in the terms of the user's system, or its evidence.
-const DETAIL: f32 = 19.0;
 
-/// The height of a card that shows all changes, and the details of the selected one.
-pub(super) fn height(search: &Optimization, selected: usize) -> f32 {
-    let Some(StoredResult { findings, .. }) = &search.result else { return 0.0 };
-    let details = findings
-        .changes
-        .get(selected)
-        .map_or(0, |change| change.native.iter().count() + change.evidence.len().div_ceil(2));
-    ROW * (findings.changes.len() + findings.left_out.len()) as f32 + DETAIL * details as f32 + 56.0
-}
-
-/// The changes and some tables, as tabs.
-pub(super) fn ui(
+/// The changes with their shares, and links that run the result.
+pub(super) fn changes_ui(
     ui: &mut Ui,
-    front: &mut &'static str,
+    search: &Optimization,
     selected: &mut usize,
-    tables: &[Table],
     view: &View,
     commands: &mut Vec<Command>,
 ) {
-    let Some(search) = &view.optimization else { return };
-    let Some(outcome) = &search.outcome else { return };
-    let first = if search.confirmed().is_some() { "What to change" } else { "What to try next" };
-    let titles = search.result.iter().map(|_| first).chain(tables.iter().map(|table| table.title));
-    let titles = titles.chain(outcome.advice.iter().map(|advice| advice.title));
-    if titles.clone().all(|title| title != *front) {
-        *front = titles.clone().next().unwrap_or_default();
-    }
+    let confirmed = search.confirmed();
     ui.horizontal(|ui| {
-        ui.spacing_mut().button_padding.x = 0.0;
-        ui.spacing_mut().item_spacing.x = 20.0;
-        for title in titles {
-            if tab(ui, title, title == *front).clicked() {
-                *front = title;
-            }
+        let is_rejected = search.result.is_some() && confirmed.is_none();
+        ui.heading(if is_rejected { "Tried, and not recommended" } else { "What to change" });
+        if confirmed.is_some_and(|result| result.findings.changes.len() > 1) {
+            ui.label(small("Select a change, or untick it to measure the rest."));
         }
         ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
-            for (place, stack) in outcome.stacks.iter().enumerate().rev() {
-                let name = if outcome.stacks.len() == 1 { "it" } else { &stack.name };
+            let stacks = search.stacks();
+            for (place, stack) in stacks.iter().enumerate().rev() {
+                let name = if stacks.len() == 1 { "it" } else { &stack.name };
                 if ui.link(format!("Simulate {name}")).clicked() {
                     commands.push(Command::RunWinner(place));
                 }
             }
-            let has_choice = search.confirmed().is_some_and(|all| all.findings.changes.len() > 1);
-            if has_choice && *front == first {
-                note(ui, "select a change for its curve, or untick it to measure the rest");
-            }
         });
     });
-    ScrollArea::vertical().id_salt(*front).auto_shrink(false).show(ui, |ui| {
-        if let Some(table) = tables.iter().find(|table| table.title == *front) {
+    if let Some(result) = &search.result {
+        ui.add_enabled_ui(view.optimizing.is_none(), |ui| rows_ui(ui, result, selected, commands));
+    }
+}
+
+/// A card for each table of figures.
+pub(super) fn figures_ui(ui: &mut Ui, outcome: &Outcome) {
+    for table in &outcome.tables {
+        section(ui, table.title, |ui| {
+            ui.heading(table.title);
             table_ui(ui, table, outcome);
-        } else if let Some(advice) = outcome.advice.iter().find(|advice| advice.title == *front) {
-            advice_ui(ui, advice, commands);
-        } else if let Some(result) = &search.result {
-            ui.add_enabled_ui(view.optimizing.is_none(), |ui| {
-                changes_ui(ui, result, selected, view, commands)
-            });
-        }
-    });
+        });
+    }
+}
+
+/// A card with what has held the search back, and with the notes of the report.
+pub(super) fn notes_ui(ui: &mut Ui, result: &StoredResult) {
+    let findings = &result.findings;
+    let held_back = findings.held_back.iter().map(|held_back| held_back.section());
+    let failures = findings.failures.iter().map(|failures| failures.section());
+    let obstacles = held_back.chain(failures);
+    let obstacles =
+        obstacles.map(|(heading, sentences)| format!("{heading}. {}", sentences.join(" ")));
+    let notes: Vec<String> = obstacles.chain(findings.notes.iter().cloned()).collect();
+    if !notes.is_empty() {
+        section(ui, "notes", |ui| {
+            ui.heading("Notes");
+            notes.into_iter().for_each(|note| _ = ui.label(note));
+        });
+    }
 }
 
 /// Adds a row below a line, and returns a `Ui` for each column. `widths` are shares of the row.
@@ -95,26 +87,9 @@ fn row<const N: usize>(ui: &mut Ui, widths: [f32; N]) -> [Ui; N] {
     })
 }
 
-fn changes_ui(
-    ui: &mut Ui,
-    result: &StoredResult,
-    selected: &mut usize,
-    view: &View,
-    commands: &mut Vec<Command>,
-) {
+fn rows_ui(ui: &mut Ui, result: &StoredResult, selected: &mut usize, commands: &mut Vec<Command>) {
     let findings = &result.findings;
     let is_confirmed = result.verdict.finding.is_confirmed();
-    if !is_confirmed && findings.left_out.is_empty() {
-        for step in view.optimization.iter().flat_map(|search| &search.next_steps) {
-            ui.label(step);
-        }
-        ui.horizontal(|ui| {
-            super::next_steps_ui(ui, view, commands);
-        });
-    }
-    if !is_confirmed && !findings.changes.is_empty() {
-        ui.weak("Tried, and not recommended:");
-    }
     for (place, change) in findings.changes.iter().chain(&findings.left_out).enumerate() {
         let is_on = place < findings.changes.len();
         let is_last = is_on && findings.changes.len() == 1;
@@ -137,15 +112,6 @@ fn changes_ui(
             commands.push(Command::Confirm(Pick { point, without: without.collect() }));
         }
     }
-    let held_back = findings.held_back.iter().map(|held_back| held_back.section());
-    let failures = findings.failures.iter().map(|failures| failures.section());
-    for (heading, sentences) in held_back.chain(failures) {
-        ui.label(format!("{heading}. {}", sentences.join(" ")));
-    }
-    for note in &findings.notes {
-        ui.add_space(6.0);
-        ui.label(small(note));
-    }
 }
 
 /// Returns whether its box was clicked.
@@ -157,7 +123,7 @@ fn change_ui(
     is_selected: bool,
 ) -> bool {
     ui.style_mut().interaction.selectable_labels = false;
-    let [mut place, mut setting, mut values, mut share] = row(ui, [0.24, 0.29, 0.24, 0.23]);
+    let [mut place, mut setting, mut values, mut share] = row(ui, [0.23, 0.3, 0.31, 0.16]);
     place.add_space(4.0);
     let response = tick(&mut place, is_on, "");
     response.widget_info(|| WidgetInfo::selected(Role::CheckBox, true, is_on, &change.text));
@@ -183,17 +149,19 @@ fn change_ui(
     response.clicked()
 }
 
-fn advice_ui(ui: &mut Ui, advice: &Advice, commands: &mut Vec<Command>) {
+pub(super) fn advice_ui(ui: &mut Ui, advice: &Advice, view: &View, commands: &mut Vec<Command>) {
     ui.horizontal(|ui| {
-        ui.label(small(advice.note));
+        ui.heading(advice.title);
         if advice.point.is_some() && ui.link("Take this answer").clicked() {
             commands.push(Command::Confirm(Pick { point: advice.point, without: Vec::new() }));
         }
     });
+    ui.weak(&advice.note);
     for (text, owner) in &advice.findings {
         ui.horizontal_wrapped(|ui| {
             ui.label(text);
             if let Some(owner) = owner
+                && view.has_own_search()
                 && ui.link(format!("Edit {}", owner.title())).clicked()
             {
                 commands.extend([Command::Select(Some(owner.clone())), Command::Go(Page::Model)]);
@@ -202,7 +170,7 @@ fn advice_ui(ui: &mut Ui, advice: &Advice, commands: &mut Vec<Command>) {
     }
 }
 
-pub(super) fn table_ui(ui: &mut Ui, table: &Table, outcome: &Outcome) {
+fn table_ui(ui: &mut Ui, table: &Table, outcome: &Outcome) {
     let colors = Colors::of(ui);
     let has_gains = table.lines.iter().any(|line| !line.gain.is_empty());
     let widths = if has_gains { [0.37, 0.31, 0.32] } else { [0.6, 0.37, 0.03] };

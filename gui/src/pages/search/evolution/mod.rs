@@ -8,9 +8,9 @@ use std::path::PathBuf;
 
 use egui::{Rect, Ui};
 
+use super::charts;
 use crate::command::Command;
 use crate::theme::GAP;
-use crate::view::View;
 use crate::view::optimization::{Optimization, axis};
 use crate::widgets::card::{card, split_left, split_top, tab, title};
 use crate::widgets::parallel::{self, parallel_ui};
@@ -29,16 +29,16 @@ pub(super) struct EvolutionView {
 }
 
 impl EvolutionView {
-    /// `objective` is the position of the one on the vertical axis.
+    /// `objective` is the position of the one on the vertical axis. Until the search has ended, its
+    /// convergence stands where its result will have it.
     pub(super) fn ui(
         &mut self,
         ui: &mut Ui,
         area: Rect,
         objective: &mut usize,
-        view: &View,
+        search: &Optimization,
         commands: &mut Vec<Command>,
     ) {
-        let Some(search) = &view.optimization else { return };
         let Some(family) = &search.family else { return };
         let folder = &search.search.folder;
         let count = family.evolution.candidates.len();
@@ -47,8 +47,15 @@ impl EvolutionView {
 
         let side = (0.32 * area.width()).clamp(280.0, 420.0).round();
         let (upper, lower) = split_top(area, (UPPER * area.height()).round());
-        let (tree, origin) = split_left(upper, area.width() - side - GAP);
-        let (spread, dropped) = split_left(lower, area.width() - side - GAP);
+        let (mut tree, mut origin) = split_left(upper, area.width() - side - GAP);
+        let (mut spread, dropped) = split_left(lower, area.width() - side - GAP);
+        if search.outcome.is_none() {
+            let convergence;
+            (convergence, tree) = split_left(upper, ((area.width() - GAP) / 2.0).round());
+            (spread, origin) = split_left(spread, spread.width() - side - GAP);
+            let ui = &mut card(ui, convergence, "convergence");
+            charts::convergence_ui(ui, search, objective, commands);
+        }
 
         let clicks = [
             tree::ui(&mut card(ui, tree, "tree"), search, objective, selected, commands),

@@ -12,8 +12,8 @@ use crate::command::Command;
 use crate::theme::{Colors, Size, bold, regular};
 use crate::view::optimization::{Click, Dot, ObjectiveCharts, Optimization, Plane, axis, label};
 use crate::view::search::Pool;
-use crate::widgets::card::{note, small, title};
-use crate::widgets::chart::{Shown, chart_ui};
+use crate::widgets::card::{caption, note, small, title};
+use crate::widgets::chart::{Frame, Shown, chart_ui};
 use crate::widgets::save::examine;
 use crate::widgets::scatter::{Axis, Scatter};
 
@@ -29,20 +29,14 @@ pub(super) fn convergence_ui(
     let Some(charts) = optimization.objectives.get(*shown) else { return };
     let (search, chart) = (&optimization.search, &charts.convergence);
     ui.horizontal(|ui| {
-        ui.heading("Convergence").on_hover_text(&chart.subtitle);
+        ui.heading("Convergence");
         objective_ui(ui, optimization, shown);
         let help = "The candidates by generation, and how the best one came about";
-        if optimization.family.is_some() && ui.link("Evolution").on_hover_text(help).clicked() {
+        let has_evolution = optimization.family.is_some() && optimization.outcome.is_some();
+        if has_evolution && ui.link("Evolution").on_hover_text(help).clicked() {
             commands.push(Command::ShowEvolution(true));
         }
-        note(
-            ui,
-            if charts.is_relative {
-                "in % of yours on the same seeds, by trials"
-            } else {
-                "by trials"
-            },
-        );
+        note(ui, if charts.is_relative { "in % of yours on the same seeds" } else { "" });
     });
 
     let (_, up_text) = axis(search, &charts.column);
@@ -53,15 +47,20 @@ pub(super) fn convergence_ui(
             up_text(value / charts.factor)
         }
     };
-    let scatter = chart_ui(ui, chart, Shown::new("Convergence chart", &text), commands);
+    let shown = Shown { frame: Frame::Legend, ..Shown::new("Convergence chart", &text) };
+    let scatter = chart_ui(&mut caption(ui, &chart.subtitle), chart, shown, commands);
 
     let colors = Colors::of(ui);
+    let mut free_from = scatter.plot.left();
     for turn in &search.turns {
         let trials = search.trials_after(turn.generation - 1.0);
         let top = pos2(scatter.position([trials, 0.0]).x, scatter.plot.top());
         if scatter.plot.x_range().contains(top.x) {
             ui.painter().vline(top.x, scatter.plot.y_range(), Stroke::new(1.0, colors.line));
-            ui.painter().text(top, Align2::LEFT_TOP, &turn.what, regular(Size::Small), colors.weak);
+            if top.x >= free_from {
+                let (corner, font) = (Align2::LEFT_TOP, regular(Size::Small));
+                free_from = ui.painter().text(top, corner, &turn.what, font, colors.weak).right();
+            }
         }
     }
 }
