@@ -153,7 +153,7 @@ fn a_search_is_found_and_repeated_with_other_populations_and_their_figure_is_sav
     let data = fs::read_to_string(folder.path().join("convergence.csv")).unwrap();
     assert!(data.starts_with("method,search_seed,series,sample,seeds,trials,"), "{data}");
     for seed in 1..=5 {
-        let row = format!("population 8,{seed},optimized,held_out,40,,");
+        let row = format!("population 8,{seed},optimized,held_out,40.0,,");
         assert_eq!(data.lines().filter(|line| line.starts_with(&row)).count(), 1, "{data}");
     }
 
