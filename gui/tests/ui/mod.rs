@@ -32,5 +32,6 @@ mod results;
 mod risks;
 mod saved;
 mod scenario_form;
+mod search_page;
 mod seeds;
 mod simulate;
