@@ -164,6 +164,16 @@ impl Reader<'_> {
         idle.retain(|key, value| {
             variants.iter().all(|variant| variant.keys().get(key) != Some(value))
         });
+        // Each algorithm leaves out those of the additions that it has.
+        let is_used = |addition| {
+            variants
+                .iter()
+                .flat_map(|variant| variant.without.iter().flatten())
+                .any(|own| own == addition)
+        };
+        if common.without.iter().flatten().all(is_used) {
+            idle.retain(|key, _| key != "without");
+        }
         let defaults = Search::default();
         let is_stated = |key: &String| match key.as_str() {
             "algorithm" => search.algorithm != defaults.algorithm,

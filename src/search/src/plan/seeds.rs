@@ -242,7 +242,7 @@ impl Seeds {
         &self.search[..HELD_OUT_OTHERS.min(self.search_max)]
     }
 
-    /// The seeds that confirm a limit which chance may have broken. No candidate is selected on them.
+    /// The seeds that confirm a limit which chance may have broken. No objective is measured on them.
     /// They are as many as have `shown` it, since fewer must not overrule more.
     pub(crate) fn of_confirmation(&self, shown: usize) -> &[Seed] {
         &self.confirmation[..shown.clamp(HELD_OUT_OTHERS, self.confirmation.len())]

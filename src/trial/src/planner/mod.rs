@@ -220,8 +220,13 @@ impl Planner<'_> {
         } else if search.is_complete {
             (Progress::Searched, String::new())
         } else {
-            // What the gate has left of the winner may be enough beside a further remedy.
-            self.evaluate(&winner, baseline);
+            if self.handover.tried.get(&winner) == Some(&None) {
+                // Its longer form would only be pruned to it again.
+                self.handover.tried.extend(search.winner.clone().map(|longer| (longer, None)));
+            } else {
+                // What the gate has left of the winner may be enough beside a further remedy.
+                self.evaluate(&winner, baseline);
+            }
             self.hand_over(needed(self, self.rest_of_generation()))
         };
         (progress, gate.remark + &finding)
@@ -239,7 +244,13 @@ impl Planner<'_> {
             return None;
         }
         gate.soften(self, winner)?;
-        self.confirm(winner, blank)
+
+        let confirmed = self.confirm(winner, blank);
+        if confirmed.is_none() && !self.has_run_out {
+            // On other held-out seeds, it could pass by chance.
+            self.handover.tried.insert(winner.clone(), None);
+        }
+        confirmed
     }
 
     /// Ends a plan that the next one is to continue, once that has the `needed` CPU time.

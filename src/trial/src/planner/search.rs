@@ -39,7 +39,8 @@ impl Planner<'_> {
         let earlier_best = self.take_over(baseline);
         if let Some(winner) = self.handover.winner.take() {
             let like = self.run(&winner, 1).unwrap_or_else(|| baseline.clone());
-            return Search { winner: Some(winner), like, is_complete: self.tried() >= enough };
+            // It may have won against other faults, so its failure does not end the search.
+            return Search { winner: Some(winner), like, is_complete: false };
         }
 
         let rng = Rng::new(self.seed.derive("variation", 0), 0);
