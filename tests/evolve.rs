@@ -390,7 +390,7 @@ fn the_campaigns_of_the_repository_are_right() {
         Command::new(env!("CARGO_BIN_EXE_hms")).arg("check").args(&files).output().unwrap();
     let told = String::from_utf8_lossy(&checked.stdout);
     assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stderr));
-    assert_eq!(told.matches("optimization campaign").count(), 7, "{told}");
+    assert_eq!(told.matches("optimization campaign").count(), 8, "{told}");
 }
 
 #[test]

@@ -1,15 +1,15 @@
 //! Asks a script for a decision, and checks what it returns. It has all times in seconds.
 
+use hms_machine::control::{Action, DEFAULT_PERIOD, Observation};
 use hms_machine::{AgentId, Duration, Rung};
 use rhai::{Array, Dynamic, Map};
 
-use crate::value::number;
+use crate::control;
+use crate::value::{SECONDS_MAX, time};
 use crate::{
     Asker, Call, Decision, Failure, Heartbeat, Recovery, Replica, Script, ScriptError, State,
 };
 
-/// The longest time that a function may return, in seconds: that of `health.timeout`.
-pub(crate) const SECONDS_MAX: f64 = 86_400.0;
 /// The shortest wait of a recovery. Without one, a script could stop the clock.
 const WAIT_MIN: Duration = Duration::from_millis(10);
 
@@ -103,6 +103,35 @@ impl Script {
         Ok(chosen)
     }
 
+    /// The time between two calls of `control`; `None` without that function.
+    pub fn period(&self) -> Option<Duration> {
+        // The first call reports a period that cannot be.
+        let period = || control::period_of(self.constants()).unwrap_or(DEFAULT_PERIOD);
+        self.takes(Decision::Control).then(period)
+    }
+
+    /// The actions at the end of a period, each with the line that has asked for it. `names` are
+    /// those of the services.
+    ///
+    /// # Errors
+    /// If the function fails.
+    pub fn control<'a>(
+        &self,
+        observation: &Observation,
+        names: impl Iterator<Item = &'a str>,
+        state: &mut State,
+        asker: Asker<'_>,
+    ) -> Result<Vec<(usize, Action)>, ScriptError> {
+        let fields = map([
+            ("now", observation.at.as_secs_f64().into()),
+            ("period", observation.period.as_secs_f64().into()),
+            ("services", control::services(observation, names)),
+        ]);
+        let (result, actions) =
+            control::with_actions(|| self.call(Decision::Control, fields, state, asker));
+        result.map(|_| actions)
+    }
+
     pub(crate) fn wrong_result(
         &self,
         decision: Decision,
@@ -112,12 +141,6 @@ impl Script {
         let shown = if result.is_unit() { "nothing".to_owned() } else { format!("{result:?}") };
         self.mistake_of(decision, &format!("returned {shown:.80}: return {expected}"))
     }
-}
-
-/// A number of seconds as a time. It is rounded up, as by the built-in detectors.
-pub(crate) fn time(value: &Dynamic) -> Option<Duration> {
-    let seconds = number(value).ok().filter(|seconds| (0.0..=SECONDS_MAX).contains(seconds))?;
-    Some(Duration::from_nanos((1e9 * seconds).ceil() as u64))
 }
 
 pub(crate) fn map<const N: usize>(fields: [(&str, Dynamic); N]) -> Map {

@@ -5,8 +5,8 @@ use hms_machine::scripting::{Attachment, Dequeued, Outgoing};
 use hms_machine::{AgentId, CallEnd, CallOutcome, Duration, Instant, Priority};
 use rhai::{Array, Dynamic, Map};
 
-use crate::asking::{SECONDS_MAX, map, time};
-use crate::value::number;
+use crate::asking::map;
+use crate::value::{SECONDS_MAX, number, time};
 use crate::{Asker, Decision, Script, ScriptError, State};
 
 /// The numbers that one response can carry.

@@ -10,10 +10,8 @@ use hms_machine::control::{
 };
 use rhai::{Dynamic, Engine, ImmutableString, NativeCallContext};
 
-use crate::asking::{map, time};
 use crate::invocation::Constants;
-use crate::value::{Fallible, number};
-use crate::{Asker, Decision, Script, ScriptError, State};
+use crate::value::{Fallible, number, time};
 
 /// The constant with the time between two calls.
 pub(crate) const PERIOD: &str = "period";
@@ -110,38 +108,19 @@ pub(crate) fn period_of(constants: &Constants) -> Result<Duration, String> {
     })
 }
 
-impl Script {
-    /// The time between two calls of `control`; `None` without that function.
-    pub fn period(&self) -> Option<Duration> {
-        // The first call reports a period that cannot be.
-        let period = || period_of(self.constants()).unwrap_or(DEFAULT_PERIOD);
-        self.takes(Decision::Control).then(period)
-    }
+/// The services as a script sees them. `names` are in the order of the observation.
+pub(crate) fn services<'a>(
+    observation: &Observation,
+    names: impl Iterator<Item = &'a str>,
+) -> Dynamic {
+    let services = names.zip(&observation.services);
+    let services = services.map(|(name, metrics)| Service { name: name.into(), metrics: *metrics });
+    Dynamic::from(Services(Arc::new(services.collect())))
+}
 
-    /// The actions at the end of a period, each with the line that has asked for it. `names` are
-    /// those of the services.
-    ///
-    /// # Errors
-    /// If the function fails.
-    pub fn control<'a>(
-        &self,
-        observation: &Observation,
-        names: impl Iterator<Item = &'a str>,
-        state: &mut State,
-        asker: Asker<'_>,
-    ) -> Result<Vec<(usize, Action)>, ScriptError> {
-        let services = names.zip(&observation.services);
-        let services =
-            services.map(|(name, metrics)| Service { name: name.into(), metrics: *metrics });
-        let fields = map([
-            ("now", observation.at.as_secs_f64().into()),
-            ("period", observation.period.as_secs_f64().into()),
-            ("services", Dynamic::from(Services(Arc::new(services.collect())))),
-        ]);
-
-        ASKED.set(Some(Vec::new()));
-        let result = self.call(Decision::Control, fields, state, asker);
-        let actions = ASKED.take().unwrap_or_default();
-        result.map(|_| actions)
-    }
+/// Makes a call of `control`. Returns its result, and its actions with their lines.
+pub(crate) fn with_actions<T>(call: impl FnOnce() -> T) -> (T, Vec<(usize, Action)>) {
+    ASKED.set(Some(Vec::new()));
+    let result = call();
+    (result, ASKED.take().unwrap_or_default())
 }
