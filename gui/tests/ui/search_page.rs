@@ -180,7 +180,7 @@ fn the_command_and_the_form_are_those_of_the_folder_whichever_model_is_open() {
     bench.state_mut().want(Command::Open(search.clone()));
     settle(&mut bench);
 
-    bench.get_by_label("shop  ·  mine");
+    bench.get_by_label("shop  ·  settings: mine");
     let line = copied_by(&mut bench, "Copy the command");
     assert_eq!(line, format!("hms evolve {} --fresh", search.display()));
     let launch = Launch::read(&search).unwrap().unwrap();

@@ -102,7 +102,9 @@ fn the_example_sets_the_replicas_of_the_built_in_autoscaler() {
     for (stack, seed) in [("kubernetes", 1), ("kubernetes", 2), ("istio", 3), ("default", 4)] {
         let run = |text: &str, stack| trial(text, stack, seed).run().unwrap().recorder.scalings;
         let expected = run(&built_in, committed(stack));
-        assert!(expected.len() > 5 && expected.iter().any(|row| !row.exists), "{expected:?}");
+        // The probes of the default stack do real work, which keeps its replicas from being removed.
+        let has_shrunk = expected.iter().any(|row| !row.exists);
+        assert!(expected.len() > 5 && has_shrunk == (stack != "default"), "{stack}: {expected:?}");
         assert_eq!(
             run(&model("max_replicas = 9"), scripted(stack, AUTOSCALER)),
             expected,

@@ -328,12 +328,11 @@ fn foot_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         .as_ref()
         .filter(|_| state.opened.is_none())
         .and_then(|design| design.runs().ok());
-    let cost = runs.map(|runs| match view.plan.trial_time.filter(|_| state.waiting.is_none()) {
-        trial_time @ Some(_) => {
-            let plan = Plan { trials: runs as u64, trial_time, ..Plan::default() };
-            plan.cost().replace(" trials", " runs")
-        }
-        None => format!("{runs} runs"),
+    let trial_time = view.plan.trial_time.filter(|_| state.waiting.is_none());
+    let cost = runs.map(|runs| {
+        let time = Plan { trials: runs as u64, trial_time, ..Plan::default() }.time();
+        let runs = format!("{} runs", grouped(runs as u64));
+        time.map(|time| format!("{runs}: {time}")).unwrap_or(runs)
     });
     let of_opened = state.cost.map(|(runs, seconds)| {
         format!("{} runs: about {}", grouped(runs as u64), rough_time(seconds))

@@ -30,10 +30,18 @@ impl Plan {
     pub fn cost(&self) -> String {
         let checks = grouped(self.trials.saturating_sub(self.search_trials).next_multiple_of(100));
         let checks = format!("Checking the winner adds about {checks} trials.");
-        let Some(time) = self.trial_time else { return checks };
+        match self.time() {
+            Some(time) => format!("{checks} In all: {time}."),
+            None => checks,
+        }
+    }
+
+    /// How long all its trials take on this machine, once one was timed.
+    pub fn time(&self) -> Option<String> {
+        let time = self.trial_time?;
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let seconds = time.as_secs_f64() * self.trials as f64 / cores as f64;
-        format!("{checks} In all: about {} on {}.", rough_time(seconds), counted(cores, "core"))
+        Some(format!("about {} on {}", rough_time(seconds), counted(cores, "core")))
     }
 }
 

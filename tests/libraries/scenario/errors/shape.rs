@@ -114,7 +114,7 @@ fn an_unknown_key_is_reported_with_the_nearest() {
     18 | replcias = 2
        | ^^^^^^^^
        = at: service[2].replcias
-       = expected: one of `abandoned`, `autoscaler`, `backend`, `bursts`, `cache`, `call`, `cpu_limit`, `default_answer`, `error_status`, `errors`, `external`, `fan_out`, `fencing`, `fixed`, `health`, `journal`, `lease`, `look_aside`, `max_connection_age`, `memory`, `name`, `needs`, `node_pool`, `nodes`, `operation`, `protocol`, `queue`, `readiness_needs`, `replicas`, `reply`, `request`, `slowest_check`, `slowest_start`, `startup`, `streams`, `traced`, `wait`, `work`, `workers`
+       = expected: one of `abandoned`, `autoscaler`, `backend`, `bursts`, `cache`, `call`, `cpu_limit`, `default_answer`, `error_status`, `errors`, `external`, `fan_out`, `fencing`, `fixed`, `health`, `journal`, `lease`, `look_aside`, `max_connection_age`, `max_replicas`, `memory`, `name`, `needs`, `node_pool`, `nodes`, `operation`, `protocol`, `queue`, `readiness_needs`, `replicas`, `reply`, `request`, `slowest_check`, `slowest_start`, `startup`, `streams`, `traced`, `wait`, `work`, `workers`
        = help: did you mean `replicas`?
 
     test.toml: 1 error
