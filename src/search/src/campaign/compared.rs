@@ -18,7 +18,7 @@ const REPETITIONS_WITH_TRIALS: u32 = 5;
 /// The most characters of a variant's name.
 const NAME_MAX: usize = 60;
 /// The most generations that a file can state. The trials end a repetition long before.
-pub(super) const GENERATIONS_MAX: i64 = 1_000_000;
+pub(crate) const GENERATIONS_MAX: i64 = 1_000_000;
 
 /// Several methods, each of which searches several times.
 #[derive(Clone, Debug)]

@@ -14,7 +14,6 @@ pub(crate) mod compared;
 pub(crate) mod file;
 mod frozen;
 pub(crate) mod objectives;
-mod of_request;
 pub(crate) mod operators;
 mod reader;
 pub(crate) mod settings;
@@ -114,7 +113,7 @@ pub fn load(path: &Path) -> Result<SearchCampaign, CampaignError> {
 }
 
 /// Checks a campaign. What it names comes from `frozen`, or else from the files beside it.
-fn resolve(
+pub(crate) fn resolve(
     path: &Path,
     text: String,
     frozen: Option<Named>,
@@ -245,11 +244,11 @@ fn resolve(
 }
 
 /// What a campaign names in other files.
-struct Named {
-    base: Configuration,
-    scenarios: Vec<NamedScenario>,
-    phases: Vec<CampaignPhase>,
-    presets: Vec<Preset>,
+pub(crate) struct Named {
+    pub(crate) base: Configuration,
+    pub(crate) scenarios: Vec<NamedScenario>,
+    pub(crate) phases: Vec<CampaignPhase>,
+    pub(crate) presets: Vec<Preset>,
 }
 
 fn read_named(

@@ -8,6 +8,7 @@ pub(crate) mod advice;
 pub(crate) mod budget;
 pub(crate) mod change;
 pub(crate) mod conditions;
+mod constrained;
 pub(crate) mod criteria;
 pub(crate) mod error;
 pub(crate) mod method;

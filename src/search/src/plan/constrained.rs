@@ -5,12 +5,12 @@ use std::path::Path;
 
 use hms_inputs::InputError;
 
-use super::compared::GENERATIONS_MAX;
-use super::{CampaignError, Named, SearchCampaign, resolve};
+use super::{SearchError, SearchPlan};
+use crate::campaign::compared::GENERATIONS_MAX;
+use crate::campaign::{CampaignError, Named, SearchCampaign, resolve};
 use crate::goals::combination::NamedScenario;
 use crate::goals::objective::Objective;
 use crate::goals::{CLIENTS, DUPLICATES};
-use crate::plan::{SearchError, SearchPlan};
 
 impl SearchCampaign {
     /// The genes, objectives, method, budget and seed of a plan, with the constraints of its request.
