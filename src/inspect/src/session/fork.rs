@@ -209,7 +209,7 @@ fn reschedule(
     let mut schedule = Schedule::clone(&simulation.model.schedule);
     let has_scaled = !simulation.model.recorder.scalings.is_empty();
     let same = |fault: &ScheduledFault, other: &ScheduledFault| {
-        // A fault of a replica that was removed has struck another one.
+        // A fault of a replica that was removed has affected another one.
         let was_turned = fault.start <= now
             && [fault, other]
                 .iter()
