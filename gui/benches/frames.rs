@@ -171,6 +171,7 @@ fn evolution() {
     let objective = Objective::error_rate();
     let charts = ObjectiveCharts {
         column: objective.column().to_owned(),
+        axis_name: String::new(),
         factor: objective.axis().0,
         convergence: Default::default(),
         is_relative: true,

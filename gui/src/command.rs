@@ -295,6 +295,8 @@ pub enum ExperimentAction {
     Stop,
     /// Open the built-in campaign of this name.
     OpenStudy(&'static str),
+    /// Show the form, or else the last result.
+    ShowForm(bool),
     /// Put what was opened aside, and go back to the form.
     New,
     /// Save the campaign of the form with its files.

@@ -34,6 +34,7 @@ impl App {
                 }
                 state.campaign = None;
                 state.waiting = None;
+                state.is_editing = state.job.is_none();
             }
             ExperimentAction::Compare(files) => {
                 let Some(mut design) = state.design.clone() else { return };
@@ -49,6 +50,8 @@ impl App {
                 state.plot();
             }
             ExperimentAction::Run => {
+                // The form stays until its campaign has proved valid.
+                state.is_editing = true;
                 let file = match state.opened.clone() {
                     Some(file) => Ok(file),
                     None => self.campaign_of_form().and_then(|files| {
@@ -75,6 +78,7 @@ impl App {
                     self.workers.stop(job);
                 }
             }
+            ExperimentAction::ShowForm(is_editing) => state.is_editing = is_editing,
             ExperimentAction::New => state.forget_model(),
             ExperimentAction::Save => match self.campaign_of_form() {
                 Ok(files) => self.ask_where_to_write(&files.name.clone(), Writing::Campaign(files)),
@@ -160,6 +164,7 @@ impl App {
             News::Cost(..) => {}
             News::Began(file) => {
                 state.campaign = Some(file);
+                state.is_editing = false;
                 state.shown = None;
                 state.plot();
             }

@@ -9,6 +9,22 @@ use hms_stack::Value;
 
 use crate::view::run::RunView;
 
+/// The kinds of phases, in the order in which they can follow each other.
+const PHASES: [PhaseKind; 5] =
+    [PhaseKind::Detect, PhaseKind::Decide, PhaseKind::Start, PhaseKind::Wait, PhaseKind::Aftermath];
+
+/// What people call a phase.
+pub fn phase_name(kind: PhaseKind) -> &'static str {
+    match kind {
+        // The time to detect ends with the first alarm, and this phase with the decisive one.
+        PhaseKind::Detect => "diagnose",
+        PhaseKind::Decide => "decide",
+        PhaseKind::Start => "start",
+        PhaseKind::Wait => "wait",
+        PhaseKind::Aftermath => "aftermath",
+    }
+}
+
 /// The outage of one run.
 pub struct Lane {
     /// The run.
@@ -119,15 +135,17 @@ impl OneFault {
 
     /// The lanes, for saving.
     pub fn bars(&self) -> Bars {
-        let bars = self
-            .lanes
-            .iter()
-            .map(|lane| (lane.run.configuration.clone(), lane.episode.restore_parts.to_vec()));
+        let lengths = |lane: &Lane| {
+            let of_kind = |kind| lane.phases.iter().filter(move |(phase, _)| phase.kind == kind);
+            PHASES.map(|kind| of_kind(kind).fold(0.0, |sum, (phase, _)| sum + phase.seconds))
+        };
+        let bars =
+            self.lanes.iter().map(|lane| (lane.run.configuration.clone(), lengths(lane).to_vec()));
         Bars {
             title: "One fault".to_owned(),
             subtitle: self.sentence(),
             across: "time to restore service (s)".to_owned(),
-            parts: vec!["diagnose", "decide", "start"],
+            parts: PHASES.map(phase_name).to_vec(),
             bars: bars.collect(),
         }
     }

@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 
 use egui::{Align2, Color32, PointerButton, Pos2, Stroke, Ui, vec2};
 use hms_machine::format::compact;
+use hms_results::export::Sheet;
 use hms_results::plots::{Chart, ChartCurve};
 use hms_search::charts::HELD_OUT;
 
 use super::card::{region, small};
-use super::scatter::{Axis, Scatter};
+use super::scatter::Scatter;
 use super::{curves, legend, save};
 use crate::command::Command;
 use crate::theme::{Colors, Size, regular};
@@ -32,6 +33,8 @@ pub struct Shown<'a> {
     pub frame: Frame,
     /// Whether the pointer shows values. A page may say more of a point instead.
     pub has_values: bool,
+    /// All its measurements, if its curves are thinned.
+    pub data: Option<&'a dyn Fn() -> Sheet>,
 }
 
 /// What stands around the axes of a chart.
@@ -48,7 +51,7 @@ pub enum Frame {
 impl<'a> Shown<'a> {
     /// With names beside its curves, and values at the pointer.
     pub fn new(name: &'a str, text: &'a dyn Fn(f64) -> String) -> Shown<'a> {
-        Shown { name, text, frame: Frame::Names, has_values: true }
+        Shown { name, text, frame: Frame::Names, has_values: true, data: None }
     }
 }
 
@@ -63,7 +66,11 @@ pub fn chart_ui(
     let name = format!("{} {} {}", chart.title, chart.across, chart.up);
     let (mut axes, scatter, rest) = framed_ui(ui, chart, &name, shown);
     let chart = rest.as_ref().unwrap_or(chart);
-    save::examine(&mut axes, (&scatter, 1.0), shown.name, commands, || on_axes(chart, &scatter));
+    let to_save = || match shown.data {
+        Some(data) => Chart { measurements: Some(data()), ..chart.clone() },
+        None => chart.clone(),
+    };
+    save::examine(&mut axes, &scatter, shown.name, commands, to_save);
     scatter
 }
 
@@ -73,12 +80,7 @@ pub fn large_ui<'a>(ui: &mut Ui, chart: &'a Chart) -> impl FnOnce() -> Chart + u
     let shown = Shown { frame: Frame::Legend, ..Shown::new("Enlarged chart", &compact) };
     let (mut axes, scatter, rest) = framed_ui(ui, chart, shown.name, shown);
     save::examine_large(&mut axes, &scatter, shown.name);
-    move || save::as_shown(on_axes(rest.as_ref().unwrap_or(chart), &scatter), &scatter, 1.0)
-}
-
-/// A chart between the ends that the axes have on the screen.
-fn on_axes(chart: &Chart, scatter: &Scatter) -> Chart {
-    Chart { window: Some(scatter.axes.each_ref().map(Axis::ends)), ..chart.clone() }
+    move || save::as_shown(rest.unwrap_or_else(|| chart.clone()), &scatter)
 }
 
 /// Draws legend and curves, and remembers what the user does to them under a `name`. Returns the
@@ -118,12 +120,17 @@ fn framed_ui(
 
 /// A chart of some height among other things, with a line at the `cursor`. Returns the value on the
 /// horizontal axis that was clicked.
+///
+/// `thinned` makes the chart for a number of columns, each of which has its least and greatest value.
 pub fn series_ui(
     ui: &mut Ui,
-    chart: &Chart,
+    thinned: impl Fn(usize) -> Chart,
     (height, cursor): (f32, Option<f64>),
     commands: &mut Vec<Command>,
 ) -> Option<f64> {
+    let chart = &thinned((ui.available_width() / 2.0).max(50.0) as usize);
+    let data = || thinned(usize::MAX).sheet();
+
     let (_, area) = ui.allocate_space(vec2(ui.available_width(), height + 20.0));
     let ui = &mut region(ui, area, &chart.title);
     ui.spacing_mut().item_spacing.y = 2.0;
@@ -131,13 +138,13 @@ pub fn series_ui(
     let scatter = chart_ui(
         ui,
         chart,
-        Shown { frame: Frame::Legend, ..Shown::new(&chart.title, &compact) },
+        Shown { frame: Frame::Legend, data: Some(&data), ..Shown::new(&chart.title, &compact) },
         commands,
     );
 
     let across = cursor.map(|at| scatter.position([at, 0.0]).x);
     if let Some(x) = across.filter(|x| scatter.plot.x_range().contains(*x)) {
-        ui.painter().vline(x, scatter.plot.y_range(), Stroke::new(1.2, Colors::of(ui).text));
+        ui.painter().vline(x, scatter.plot.y_range(), Stroke::new(1.0, Colors::of(ui).text));
     }
     let click = scatter.response.interact_pointer_pos();
     click
@@ -268,12 +275,6 @@ fn shortened(name: &str) -> String {
         return name.to_owned();
     }
     name.chars().take(NAME_MAX - 1).chain(['…']).collect()
-}
-
-/// Columns into which a curve is cut that is drawn from a pyramid of summaries: one in two points,
-/// each with its least and greatest value.
-pub fn columns_of(ui: &Ui) -> usize {
-    (ui.available_width() / 2.0).max(50.0) as usize
 }
 
 #[cfg(test)]

@@ -72,6 +72,8 @@ pub fn draw(
         ui.painter().rect_filled(band, 0.0, Colors::of(ui).band);
     }
 
+    draw_events(ui, &scatter, chart);
+
     let colors = colors_of(ui, chart);
     let places = chart.color_places();
     for ((curve, color), place) in chart.curves.iter().zip(&colors).zip(places) {
@@ -100,6 +102,25 @@ pub fn draw(
     }
     draw_remarks(ui, &scatter, chart, taken);
     scatter
+}
+
+fn draw_events(ui: &Ui, scatter: &Scatter, chart: &Chart) {
+    let (painter, colors) = (ui.painter(), Colors::of(ui));
+    let mut free_from = scatter.plot.left();
+    for (at, text) in &chart.events {
+        let [share, _] = scatter.shares([*at, 0.0]);
+        if !(0.0..=1.0).contains(&share) {
+            continue;
+        }
+
+        let top = scatter.place([share, 1.0]);
+        painter.vline(top.x, scatter.plot.y_range(), Stroke::new(1.0, colors.quiet));
+        if top.x >= free_from {
+            let corner = top + vec2(3.0, 0.0);
+            let font = regular(Size::Small);
+            free_from = painter.text(corner, Align2::LEFT_TOP, text, font, colors.weak).right();
+        }
+    }
 }
 
 /// The places that a curve covers, and that no name may hide.

@@ -94,7 +94,7 @@ pub fn lanes_ui(
     response.widget_info(|| {
         egui::WidgetInfo::labeled(egui::accesskit::Role::Canvas, true, "Swim lanes")
     });
-    if let Some(format) = save_menu(ui, &response, "the timeline ") {
+    if let Some(format) = save_menu(ui, &response, "the report's timeline ") {
         commands.push(Command::ExportPicture(Kind::Timeline, format));
     }
     let plot = Rect::from_min_max(area.min + vec2(NAMES, AXIS), area.max);

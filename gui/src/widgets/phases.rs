@@ -7,7 +7,7 @@ use hms_search::time_text;
 
 use crate::theme;
 use crate::theme::{Colors, Size, bold, regular};
-use crate::view::fault::{Lane, OneFault, outage_text};
+use crate::view::fault::{Lane, OneFault, outage_text, phase_name};
 use crate::widgets::card::fitted;
 use crate::widgets::keys;
 use crate::widgets::scatter::round_up;
@@ -20,14 +20,14 @@ const TEXT_GAP: f32 = 22.0;
 
 /// The name of a phase, its color, and that of text on it.
 pub fn look(kind: PhaseKind, colors: &Colors) -> (&'static str, Color32, Color32) {
-    match kind {
-        // The time to detect ends with the first alarm, and this phase with the decisive one.
-        PhaseKind::Detect => ("diagnose", theme::BELIEF, Color32::BLACK),
-        PhaseKind::Decide => ("decide", Colors::PRIMARY, Color32::WHITE),
-        PhaseKind::Start => ("start", colors.quiet, colors.text),
-        PhaseKind::Aftermath => ("aftermath", theme::FAULT, Color32::WHITE),
-        PhaseKind::Wait => ("wait", theme::STILL, Color32::BLACK),
-    }
+    let [fill, ink] = match kind {
+        PhaseKind::Detect => [theme::BELIEF, Color32::BLACK],
+        PhaseKind::Decide => [Colors::PRIMARY, Color32::WHITE],
+        PhaseKind::Start => [colors.quiet, colors.text],
+        PhaseKind::Aftermath => [theme::FAULT, Color32::WHITE],
+        PhaseKind::Wait => [theme::STILL, Color32::BLACK],
+    };
+    (phase_name(kind), fill, ink)
 }
 
 /// The colour of the lane at a position, which its run has on all tabs.

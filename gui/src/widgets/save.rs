@@ -7,7 +7,7 @@ use hms_results::export;
 use hms_results::plots::{Bars, Chart, Format};
 
 use super::keys::frame;
-use super::scatter::Scatter;
+use super::scatter::{Axis, Scatter};
 use crate::command::Command;
 
 /// How a drawing is saved.
@@ -51,7 +51,7 @@ fn menu<T: Copy>(
 }
 
 /// A menu with the formats of pictures; returns the one that was chosen. `what` is named in the menu:
-/// `Save the timeline as PNG…`.
+/// `Save the report's timeline as PNG…`.
 pub fn save_menu(ui: &Ui, response: &Response, what: &str) -> Option<Format> {
     menu(
         ui,
@@ -74,16 +74,16 @@ pub fn save_by_menu(
 }
 
 /// The same for a chart on axes, which can also be examined. What is saved has its present zoom and
-/// scales. The values of the chart are `factor` times those on the vertical axis.
-pub fn examine(
+/// scales.
+pub(super) fn examine(
     ui: &mut Ui,
-    (scatter, factor): (&Scatter, f64),
+    scatter: &Scatter,
     title: &str,
     commands: &mut Vec<Command>,
     chart: impl FnOnce() -> Chart,
 ) {
     let enlarges = scatter.examine(ui, true);
-    let shown = || as_shown(chart(), scatter, factor);
+    let shown = || as_shown(chart(), scatter);
     offer(ui, (&scatter.response, title), enlarges, |ui| scatter.menu_ui(ui), commands, shown);
 }
 
@@ -94,16 +94,11 @@ pub(super) fn examine_large(ui: &mut Ui, scatter: &Scatter, title: &str) {
     menu::<()>(ui, &scatter.response, "", &[], |ui| scatter.menu_ui(ui));
 }
 
-/// A chart with the zoom and the scales of some axes.
-pub(super) fn as_shown(chart: Chart, scatter: &Scatter, factor: f64) -> Chart {
+/// A chart with the ends and the scales that some axes have on the screen.
+pub(super) fn as_shown(chart: Chart, scatter: &Scatter) -> Chart {
     let [across, up] = scatter.axes.each_ref().map(|axis| axis.is_logarithmic() == Some(true));
-    let window = scatter.zoom.window.map(|[across, up]| [across, up.map(|end| factor * end)]);
-    Chart {
-        is_logarithmic: across,
-        is_logarithmic_up: up,
-        window: window.or(chart.window),
-        ..chart
-    }
+    let window = Some(scatter.axes.each_ref().map(Axis::ends));
+    Chart { is_logarithmic: across, is_logarithmic_up: up, window, ..chart }
 }
 
 /// `enlarges` says whether the user has asked for the larger view.

@@ -75,13 +75,6 @@ impl Axis {
         Axis { low: -0.4, high: count as f64 - 0.6, scale: Scale::Positions, ticks, least: None }
     }
 
-    /// Whole numbers from `first` to `last`, with room for the dots around each.
-    pub fn generations(first: usize, last: usize) -> Axis {
-        let ticks = (first..=last).map(|generation| generation as f64).collect();
-        let margin = if first == 0 { 0.1 } else { 0.4 };
-        Axis { low: first as f64 - margin, high: last as f64 + 0.4, ticks, ..Axis::positions(0) }
-    }
-
     /// So many positions from 0, with room for a whole tile around each.
     pub fn tiles(count: usize) -> Axis {
         Axis { low: -0.5, high: count as f64 - 0.5, ..Axis::positions(count) }

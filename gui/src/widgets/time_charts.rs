@@ -1,9 +1,9 @@
 //! Failed requests and latency over the time of a run, with its faults as bands and a second run
 //! behind it. They stand above the time bar and share its axis.
 
-use egui::{Align2, Color32, Painter, Pos2, Rangef, Rect, Sense, Shape, Stroke, Ui, pos2, vec2};
+use egui::{Align2, Color32, Painter, Rangef, Rect, Sense, Stroke, Ui, pos2, vec2};
 use hms_machine::format::compact;
-use hms_results::plots::{Chart, ChartCurve, CurveRole};
+use hms_results::plots::{BASELINE_COLOR, Chart, ChartCurve, CurveRole, Marks, Shares};
 use hms_search::time_text;
 
 use super::card::{fitted, small};
@@ -18,6 +18,8 @@ use crate::view::run::{RunView, Window, windows};
 
 /// The height of the title above a chart.
 const TITLE: f32 = 22.0;
+/// The columns of a chart that is saved from another page.
+const SAVED_COLUMNS: usize = 2_000;
 
 /// A series of a run.
 struct Series {
@@ -89,27 +91,49 @@ impl Series {
         measured.map(|[_, value]| value).fold(0.0, f64::max) * self.scale(run)
     }
 
-    fn chart(&self, run: &RunView, other: Option<&RunView>) -> Chart {
+    /// The upper end of the axis, which both runs share.
+    fn top(&self, run: &RunView, other: Option<&RunView>) -> f64 {
+        let all = other.into_iter().chain([run]);
+        let highest = all.map(|drawn| self.highest(drawn, run.window)).fold(0.0, f64::max);
+        if highest > 0.0 {
+            round_up(highest, &[1.0, 1.2, 1.5, 2.0, 2.5, 3.0, 4.0, 5.0, 6.0, 8.0])
+        } else {
+            1.0
+        }
+    }
+
+    /// The curve of the `other` run comes first, so that it lies behind.
+    fn chart(&self, run: &RunView, other: Option<&RunView>, columns: usize) -> Chart {
         let curve = |drawn: &RunView, beside, name| ChartCurve {
             role: if is_baseline(drawn, beside) { CurveRole::Baseline } else { CurveRole::Data },
+            color: Some(if is_baseline(drawn, beside) { BASELINE_COLOR } else { 0 }),
             name,
-            points: self.points(drawn, run.window, 2_000),
-            dots: false,
+            points: self.points(drawn, run.window, columns),
             ..ChartCurve::default()
         };
         let behind = other.map(|other| curve(other, Some(run), other.name_beside(run)));
+        let in_front = curve(run, other, run.configuration.clone());
+        let bands = &run.story.bands;
         Chart {
             title: self.heading(run),
             subtitle: run.label.clone(),
             across: "simulated time (s)".to_owned(),
             up: if self.is_count { "requests (1/s)" } else { "latency (s)" }.to_owned(),
-            curves: [curve(run, other, run.configuration.clone())]
-                .into_iter()
-                .chain(behind)
-                .collect(),
-            bands: run.story.bands.iter().map(|band| (band.from, band.until)).collect(),
+            curves: behind.into_iter().chain([in_front]).collect(),
+            bands: bands.iter().map(|band| (band.from, band.until)).collect(),
+            events: bands.iter().map(|band| (band.from, band.name.clone())).collect(),
+            window: Some([[0.0, run.length()], [0.0, self.top(run, other)]]),
             ..Chart::default()
         }
+    }
+
+    /// The same with its data: a row for the end of each interval or window.
+    fn to_save(&self, run: &RunView, other: Option<&RunView>, columns: usize) -> Chart {
+        let mut whole = self.chart(run, other, usize::MAX);
+        for curve in whole.curves.iter_mut().filter(|_| run.window.is_some()) {
+            curve.points = curve.points.as_chunks().0.iter().map(|[_, end]| *end).collect();
+        }
+        Chart { measurements: Some(whole.sheet()), ..self.chart(run, other, columns) }
     }
 }
 
@@ -157,16 +181,9 @@ pub fn time_charts(
             track,
             Rangef::new(title.center().y + TITLE / 2.0 + room, part.bottom() - 8.0),
         );
-        let highest = other
-            .into_iter()
-            .chain([run])
-            .map(|drawn| series.highest(drawn, run.window))
-            .fold(0.0, f64::max);
-        let top = if highest > 0.0 {
-            round_up(highest, &[1.0, 1.2, 1.5, 2.0, 2.5, 3.0, 4.0, 5.0, 6.0, 8.0])
-        } else {
-            1.0
-        };
+        let columns = (track.span() / 2.0) as usize;
+        let chart = series.chart(run, other, columns);
+        let top = series.top(run, other);
         for (value, y) in [(0.0, plot.bottom()), (top, plot.top())] {
             painter.hline(track, y, Stroke::new(1.0, colors.line));
             let text = if value == 0.0 { "0".to_owned() } else { (series.text)(value) };
@@ -186,15 +203,11 @@ pub fn time_charts(
         let mut values = Vec::new();
 
         let curves = behind.into_iter().chain([(run, color_beside(colors, run, other), 1.8)]);
-        for (place, (drawn, color, width)) in curves.enumerate() {
-            let points = series.points(drawn, run.window, (track.span() / 2.0) as usize);
-            let to_screen = |[at, value]: [f64; 2]| {
-                pos2(
-                    position_of(at, track, run),
-                    plot.bottom() - plot.height() * (value / top).clamp(0.0, 1.0) as f32,
-                )
-            };
-            draw_curve(&painter, points.iter().copied().map(to_screen), Stroke::new(width, color));
+        for (place, ((drawn, color, width), curve)) in curves.zip(&chart.curves).enumerate() {
+            let marks = curve.marks(&|[at, value]| [at / run.length().max(1e-9), value / top]);
+            draw_marks(&painter, &marks, plot, Stroke::new(width, color));
+
+            let points = &curve.points;
             let value_at = |time: f64| {
                 let point = points.iter().find(|[at, _]| *at > time).or(points.last());
                 point.map(|[_, value]| *value).filter(|value| value.is_finite())
@@ -212,7 +225,7 @@ pub fn time_charts(
             }
         }
 
-        save_by_menu(ui, &response, series.title, commands, || series.chart(run, other));
+        save_by_menu(ui, &response, series.title, commands, || series.to_save(run, other, columns));
         if let Some(pointer) =
             response.interact_pointer_pos().filter(|_| response.clicked() || response.dragged())
         {
@@ -234,7 +247,7 @@ pub fn time_charts(
     painter.vline(
         position_of(now, track, run),
         area.top() + TITLE..=area.bottom() + 12.0,
-        Stroke::new(1.2, colors.text),
+        Stroke::new(1.0, colors.text),
     );
 }
 
@@ -294,15 +307,15 @@ fn draw_band_names(painter: &Painter, colors: &Colors, run: &RunView, area: Rect
     }
 }
 
-/// A line with a gap wherever a value is missing.
-fn draw_curve(painter: &Painter, points: impl Iterator<Item = Pos2>, stroke: Stroke) {
-    let points: Vec<Pos2> = points.collect();
-    for piece in points.split(|point| !point.y.is_finite()) {
-        match piece {
-            [] => {}
-            [alone] => _ = painter.circle_filled(*alone, stroke.width, stroke.color),
-            _ => _ = painter.add(Shape::line(piece.to_vec(), stroke)),
-        }
+fn draw_marks(painter: &Painter, marks: &Marks, plot: Rect, stroke: Stroke) {
+    let place = |[across, up]: &Shares| {
+        plot.left_bottom() + plot.size() * vec2(*across as f32, -*up as f32)
+    };
+    for line in &marks.lines {
+        painter.line(line.iter().map(place).collect(), stroke);
+    }
+    for dot in &marks.dots {
+        painter.circle_filled(place(dot), stroke.width, stroke.color);
     }
 }
 
@@ -315,5 +328,5 @@ pub fn for_saving<'a>(
     ["Failed requests", "Latency"]
         .into_iter()
         .zip(SERIES)
-        .map(move |(name, series)| (name, move || series.chart(run, other)))
+        .map(move |(name, series)| (name, move || series.to_save(run, other, SAVED_COLUMNS)))
 }

@@ -61,7 +61,10 @@ fn the_saved_campaign_gives_the_same_charts_and_a_configuration_opens_one_of_its
     settle(&mut bench);
     click(&mut bench, "Run");
     assert_eq!(names_of_curves(&bench), ["your settings", "hasty \"one\"", "mine"]);
-    click(&mut bench, "Save the campaign");
+    assert!(bench.query_by_label("What to vary").is_none(), "a result has no form beside it");
+    for label in ["Experiment again…", "Save the campaign", "Show the last result"] {
+        click(&mut bench, label);
+    }
     let saved = campaign::load(&folder.path().join("small-experiment/campaign.toml")).unwrap();
     let (_elsewhere, out) = crate::ui::bench::folder();
     let options = hms_lab::sweep::Options { out: Some(out.join("sweep")), ..Default::default() };
@@ -104,8 +107,12 @@ fn a_long_sweep_asks_first_plots_while_it_runs_and_keeps_its_runs_when_it_is_sto
     let varied = Varied { path: "scenario.run.duration".to_owned(), values: "1, 2".to_owned() };
     bench.state_mut().view.experiments.design.as_mut().unwrap().varied = Some(varied);
     settle(&mut bench);
-    click(&mut bench, "Run");
+    for label in ["Experiment again…", "Run"] {
+        click(&mut bench, label);
+    }
     bench.get_by_label_contains("Check Vary and Compare: ");
+    bench.state_mut().view.messages.clear();
+    click(&mut bench, "Show the last result");
     bench.get_by_label_contains("These results are from before your last change");
 }
 

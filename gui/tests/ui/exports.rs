@@ -79,7 +79,7 @@ fn from_the_timeline() {
     let (_guard, mut bench, path) = saving(Tab::Timeline);
     bench.get_by_label("Swim lanes").click_secondary();
     bench.run_steps(4);
-    bench.get_by_label("Save the timeline as PNG…").click_accesskit();
+    bench.get_by_label("Save the report's timeline as PNG…").click_accesskit();
     written(&mut bench);
     save_table(&mut bench, "Save incidents");
     check(&path, 1, 0, 1);

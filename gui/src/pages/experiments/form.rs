@@ -1,4 +1,4 @@
-//! The side of the page: what varies, what is compared and measured, and the buttons that run it.
+//! The form: what varies, what is compared and measured, and the button that runs it.
 
 use std::path::Path;
 
@@ -11,16 +11,18 @@ use hms_study::presets::OFF;
 use hms_trial::DEFINITIONS;
 
 use crate::command::{Command, ExperimentAction as Action, Kind};
-use crate::pages::{outline_ui, progress_bar};
+use crate::pages::outline_ui;
 use crate::theme::{Colors, GAP};
 use crate::view::View;
-use crate::view::draft::{quoted, stack_names};
+use crate::view::draft::stack_names;
 use crate::view::experiment::{Compared, DETECTORS, Design, HASTE, Sample, Varied};
 use crate::view::optimization::{Plan, rough_time};
-use crate::widgets::card::{button, labeled, primary, region, small, split_top, tab, tick};
+use crate::widgets::card::{labeled, primary, region, small, split_top, tab, tick};
 
 /// The height of the cost and the buttons below it.
 const FOOT_HEIGHT: f32 = 84.0;
+/// The width of the menu of a figure.
+const MENU_WIDTH: f32 = 258.0;
 
 pub(super) fn ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut Vec<Command>) {
     let state = &view.experiments;
@@ -43,7 +45,9 @@ pub(super) fn ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut V
             }
             (None, None) => _ = ui.label(view.drafts.first_mistake().unwrap_or_default()),
         });
-        if state.opened.is_none() || state.shown.is_some() {
+        if state.opened.is_none() {
+            ui.add_space(GAP);
+            ui.heading("Measure");
             measure_ui(ui, filter, view, commands);
         }
     });
@@ -276,10 +280,13 @@ fn ticks_ui(ui: &mut Ui, ticked: &mut Vec<String>, all: &[&str]) {
 }
 
 /// A sweep measures everything, so this only chooses the charts.
-fn measure_ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut Vec<Command>) {
+pub(super) fn measure_ui(
+    ui: &mut Ui,
+    filter: &mut String,
+    view: &View,
+    commands: &mut Vec<Command>,
+) {
     let state = &view.experiments;
-    ui.add_space(GAP);
-    ui.heading("Measure");
     let entries = |_: &str| {
         let main = Objective::main();
         let others = DEFINITIONS
@@ -295,13 +302,9 @@ fn measure_ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut Vec<
             .collect()
     };
     for (position, old) in state.measured.iter().enumerate() {
-        if let Some(new) = menu_ui(
-            ui,
-            &format!("Figure {}", position + 1),
-            &titles::of_objective(old),
-            filter,
-            entries,
-        ) {
+        let name = format!("Figure {}", position + 1);
+        let menu = |ui: &mut Ui| menu_ui(ui, &name, &titles::of_objective(old), filter, entries);
+        if let Some(new) = ui.allocate_ui(vec2(MENU_WIDTH, 22.0), menu).inner {
             let mut measured = state.measured.clone();
             match measured.iter().position(|known| *known == new) {
                 Some(other) => measured.swap(position, other),
@@ -314,15 +317,6 @@ fn measure_ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut Vec<
 
 fn foot_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     let state = &view.experiments;
-    if state.job.is_some() {
-        let left = state.seconds_left.map(|seconds| format!("about {} left", rough_time(seconds)));
-        ui.label(small(left.unwrap_or_default()));
-        progress_bar(ui, state.progress[0] as f32 / state.progress[1].max(1) as f32);
-        if ui.add(button("Stop")).on_hover_text("Finished runs are kept.").clicked() {
-            commands.push(Command::Experiment(Action::Stop));
-        }
-        return;
-    }
     let runs = state
         .design
         .as_ref()
@@ -338,27 +332,17 @@ fn foot_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         format!("{} runs: about {}", grouped(runs as u64), rough_time(seconds))
     });
     ui.label(small(cost.or(of_opened).unwrap_or_default()));
-    let is_unchanged = state.opened.is_some() || state.campaign.is_some();
-    let is_stopped = is_unchanged && state.sweep().is_some_and(|sweep| !sweep.is_complete);
-    let (name, action) =
-        if is_stopped { ("Continue", Action::Continue) } else { ("Run", Action::Run) };
-    if ui
-        .add_enabled(is_stopped || runs.is_some() || state.campaign.is_some(), primary(name))
-        .clicked()
-    {
-        commands.push(Command::Experiment(action));
+
+    let can_run = state.job.is_none() && (runs.is_some() || state.campaign.is_some());
+    if ui.add_enabled(can_run, primary("Run")).clicked() {
+        commands.push(Command::Experiment(Action::Run));
     }
     ui.horizontal(|ui| {
         if ui.add_enabled(runs.is_some(), Link::new("Save the campaign")).clicked() {
             commands.push(Command::Experiment(Action::Save));
         }
-        if let Some(file) = state.campaign.as_ref().filter(|_| state.shown.is_some())
-            && ui.link("Copy the command").clicked()
-        {
-            commands.push(Command::Copy(format!(
-                "hms sweep {}",
-                quoted(&std::path::absolute(file).unwrap_or_default())
-            )));
+        if state.shown.is_some() && ui.link("Show the last result").clicked() {
+            commands.push(Command::Experiment(Action::ShowForm(false)));
         }
     });
 }

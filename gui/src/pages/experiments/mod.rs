@@ -1,10 +1,10 @@
-//! The page Experiments: a form, and the results as charts or as a table.
+//! The page Experiments: a form, and in its place the result of a sweep as charts or as a table.
 
 mod form;
 
 use std::ops::Range;
 
-use egui::{CursorIcon, Rect, RichText, ScrollArea, Stroke, Ui, vec2};
+use egui::{Align, CursorIcon, Layout, Rect, RichText, ScrollArea, Stroke, Ui, UiBuilder, vec2};
 use egui_extras::Column;
 use hms_lab::campaign_charts::titles;
 use hms_machine::format::{compact, counted};
@@ -12,11 +12,12 @@ use hms_results::plots::Chart;
 use hms_search::Objective;
 use hms_study::campaign::Snapshot;
 
-use super::{headline, notice, warn};
+use super::{headline, notice, progress_bar};
 use crate::command::{Command, ExperimentAction};
 use crate::figures::NOTHING;
 use crate::theme::{Colors, GAP, Size, bold, regular};
 use crate::view::View;
+use crate::view::draft::quoted;
 use crate::view::experiment::{Experiments, Plotted, STUDIES, baseline_of, name_of, row_values};
 use crate::view::optimization::rough_time;
 use crate::widgets::card::{button, card, columns, note, primary, region, split_left};
@@ -24,6 +25,8 @@ use crate::widgets::chart::{Frame, Shown, chart_ui};
 use crate::widgets::table::{heading, table};
 
 const FORM_WIDTH: f32 = 290.0;
+/// The room for the buttons beside the headline.
+const BUTTONS_WIDTH: f32 = 260.0;
 /// The pointer finds a point this far away.
 const REACH: f32 = 24.0;
 
@@ -39,53 +42,66 @@ pub(super) struct ExperimentsPage {
 impl ExperimentsPage {
     pub(super) fn ui(&mut self, ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
         let state = &view.experiments;
-        let mut area = headline(ui, area, &sentence(state));
-        let ends = state.sweep().into_iter().flat_map(|sweep| sweep.ends.iter().flatten());
-        let failed = ends.filter(|end| end.reason().is_some()).count();
-        if failed > 0 {
-            area = warn(
-                ui,
-                area,
-                &[&format!("The means leave out {} that failed.", counted(failed, "run"))],
-            );
-        }
-        let (side, mut main) = split_left(area, FORM_WIDTH);
-        if state.shown.is_some()
-            && state.opened.is_none()
-            && state.campaign.is_none()
-            && state.waiting.is_none()
-        {
-            main = warn(
-                ui,
-                main,
-                &["These results are from before your last change of the form or the model."],
-            );
-        }
-        form::ui(&mut card(ui, side, "form"), &mut self.filter, view, commands);
         self.table.take_if(|_| state.sweep().is_none());
+
+        let (words, corner) = area.split_left_right_at_x(area.right() - BUTTONS_WIDTH);
+        let layout = Layout::right_to_left(Align::Min);
+        let corner = UiBuilder::new().max_rect(corner).layout(layout);
+        buttons_ui(&mut ui.new_child(corner), state, commands);
+        let rest = area.with_min_y(headline(ui, words, &sentence(state)).top());
+
         if state.waiting.is_some() {
-            let mut middle = notice(ui, main);
-            middle.label(
-                "You can stop it at any time. Finished runs are kept, and it continues from them.",
-            );
-            for (control, agrees) in [(primary("Run it anyway"), true), (button("Not now"), false)]
-            {
-                if middle.add(control).clicked() {
-                    commands.push(Command::Experiment(ExperimentAction::Agree(agrees)));
-                }
-            }
-        } else if let Some((sweep, objective)) = state.sweep().zip(self.table.clone()) {
-            self.table_ui(&mut card(ui, main, "table"), sweep, &objective, commands);
-        } else if state.charts.is_empty() {
+            consent_ui(&mut notice(ui, rest), commands);
+        } else if state.shows_form() {
+            let (side, main) = split_left(rest, FORM_WIDTH);
+            form::ui(&mut card(ui, side, "form"), &mut self.filter, view, commands);
             let mut middle = notice(ui, main);
             middle.weak(
-                "The charts appear here. Everything that is compared meets the same \
-                 seeds, and so the same faults and requests.",
+                "Everything that is compared runs on the same seeds, and so has the same faults \
+                 and requests.",
             );
             if state.job.is_none() && state.opened.is_none() {
                 studies_ui(&mut middle, commands);
             }
         } else {
+            self.result_ui(&mut region(ui, rest, "result"), view, commands);
+        }
+    }
+
+    /// The charts or the table of a sweep, also while it runs.
+    fn result_ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+        let state = &view.experiments;
+        if state.job.is_some() {
+            let share = state.progress[0] as f32 / state.progress[1].max(1) as f32;
+            ui.scope(|ui| progress_bar(ui, share));
+        }
+        let Some(sweep) = state.sweep() else { return };
+
+        let warn = Colors::of(ui).warn;
+        let failed = sweep.ends.iter().flatten().filter(|end| end.reason().is_some()).count();
+        if failed > 0 {
+            let runs = counted(failed, "run");
+            ui.colored_label(warn, format!("The means leave out {runs} that failed."));
+        }
+        if state.opened.is_none() && state.campaign.is_none() {
+            let text = "These results are from before your last change of the form or the model.";
+            ui.colored_label(warn, text);
+        }
+
+        ui.horizontal_wrapped(|ui| {
+            form::measure_ui(ui, &mut self.filter, view, commands);
+            if let Some(file) = &state.campaign
+                && ui.link("Copy the command").clicked()
+            {
+                let file = std::path::absolute(file).unwrap_or_default();
+                commands.push(Command::Copy(format!("hms sweep {}", quoted(&file))));
+            }
+        });
+
+        let main = ui.available_rect_before_wrap();
+        if let Some(objective) = self.table.clone() {
+            self.table_ui(&mut card(ui, main, "table"), sweep, &objective, commands);
+        } else if !state.charts.is_empty() {
             self.charts_ui(&mut region(ui, main, "charts"), state, commands);
         }
     }
@@ -264,6 +280,32 @@ impl ExperimentsPage {
     }
 }
 
+fn buttons_ui(ui: &mut Ui, state: &Experiments, commands: &mut Vec<Command>) {
+    let mut offer = |control, help: &str, action| {
+        if ui.add(control).on_hover_text(help).clicked() {
+            commands.push(Command::Experiment(action));
+        }
+    };
+    if state.job.is_some() {
+        offer(button("Stop"), "Finished runs are kept.", ExperimentAction::Stop);
+    } else if !state.shows_form() && state.waiting.is_none() {
+        offer(button("Experiment again…"), "Opens the form.", ExperimentAction::ShowForm(true));
+        if state.sweep().is_some_and(|sweep| !sweep.is_complete) {
+            offer(primary("Continue"), "Runs what is missing.", ExperimentAction::Continue);
+        }
+    }
+}
+
+/// Asks whether to run an experiment that would take long.
+fn consent_ui(ui: &mut Ui, commands: &mut Vec<Command>) {
+    ui.label("You can stop it at any time. Finished runs are kept, and it continues from them.");
+    for (control, agrees) in [(primary("Run it anyway"), true), (button("Not now"), false)] {
+        if ui.add(control).clicked() {
+            commands.push(Command::Experiment(ExperimentAction::Agree(agrees)));
+        }
+    }
+}
+
 fn studies_ui(ui: &mut Ui, commands: &mut Vec<Command>) {
     ui.add_space(GAP);
     ui.heading("Or repeat a study of the manual");
@@ -294,14 +336,21 @@ fn sentence(state: &Experiments) -> String {
         _ if state.job.is_some() && all == 0 => {
             "Checking the campaign, and timing its runs…".to_owned()
         }
-        _ if state.job.is_some() => format!("{done} of {all} runs have ended…"),
+        _ if state.job.is_some() => {
+            let left = state.seconds_left.map(|time| format!(", about {} left", rough_time(time)));
+            format!("{done} of {all} runs have ended{}…", left.unwrap_or_default())
+        }
+        _ if state.shows_form() && state.opened.is_none() => {
+            "Vary a value, and compare detectors, stacks or scripts.".to_owned()
+        }
+        _ if state.shows_form() && state.campaign.is_some() => {
+            "Press Run to start this campaign.".to_owned()
+        }
         Some(sweep) if !sweep.is_complete => format!(
             "Stopped after {} of {} runs. They are kept, so it can continue.",
             sweep.ends.iter().flatten().count(),
             sweep.ends.len()
         ),
-        _ if state.shown.is_some() => state.sentence.clone(),
-        _ if state.opened.is_some() => "Press Run to start this campaign.".to_owned(),
-        _ => "Vary a value, and compare detectors, stacks or scripts.".to_owned(),
+        _ => state.sentence.clone(),
     }
 }

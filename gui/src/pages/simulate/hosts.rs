@@ -12,7 +12,7 @@ use crate::view::View;
 use crate::view::live::Live;
 use crate::view::run::RunView;
 use crate::widgets::card::{labeled, small, title};
-use crate::widgets::chart::{columns_of, series_ui};
+use crate::widgets::chart::series_ui;
 use crate::widgets::topology::{Picture, topology_ui};
 
 /// Speeds that are offered for runs: simulated seconds per second.
@@ -43,9 +43,9 @@ pub(super) fn live_ui(
         topology_ui(map, map.available_size(), &picture)
             .map(|node| Command::SelectNode(Some(node))),
     );
-    let chart = requests(&live.requests, format!("{} seed {}", live.scenario, live.seed));
+    let chart = |_| requests(&live.requests, format!("{} seed {}", live.scenario, live.seed));
     let shown = (below.available_height() - 24.0, None);
-    series_ui(below, &chart, shown, commands);
+    series_ui(below, chart, shown, commands);
 }
 
 /// How far a run is, with its controls.
@@ -138,16 +138,16 @@ fn requests(intervals: &[(Instant, Requests)], subtitle: String) -> Chart {
     chart(curves.map(|(name, points)| (name.to_owned(), points)).into(), subtitle)
 }
 
-/// The same of a run that has ended, thinned to the width of its card.
-pub(super) fn requests_of(ui: &Ui, run: &RunView) -> Chart {
+/// The same of a run that has ended, thinned to some `columns`.
+pub(super) fn requests_of(run: &RunView, columns: usize) -> Chart {
     let every = run.chronicle.inputs.scenario().run.sample_every.as_secs_f64().max(1e-9);
-    let columns =
+    let outcomes =
         [("succeeded", "succeeded"), ("failed", "failed"), ("fallback response", "degraded")];
     let curve = |(name, column): (&str, &str)| {
-        let points = run.column(column)?.visible(0.0, run.length(), columns_of(ui));
+        let points = run.column(column)?.visible(0.0, run.length(), columns);
         Some((name.to_owned(), points.into_iter().map(|[at, count]| [at, count / every]).collect()))
     };
-    chart(columns.into_iter().filter_map(curve).collect(), run.label.clone())
+    chart(outcomes.into_iter().filter_map(curve).collect(), run.label.clone())
 }
 
 fn chart(curves: Vec<(String, Vec<[f64; 2]>)>, subtitle: String) -> Chart {

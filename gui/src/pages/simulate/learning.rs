@@ -1,6 +1,6 @@
 //! The learning curve of a run: its error rate over time, and each change with its reason.
 
-use egui::{Align2, Label, RichText, ScrollArea, Shape, Stroke, Ui, pos2};
+use egui::{Label, RichText, ScrollArea, Ui};
 use hms_machine::format::{compact, counted, duration};
 use hms_machine::{Duration, Instant};
 use hms_results::plots::{BASELINE_COLOR, Change, Chart, ChartCurve};
@@ -40,6 +40,10 @@ fn chart(run: &RunView, other: Option<&RunView>) -> Chart {
 
     // A change acts on its first hosts long before it has reached all.
     let bands = tried(run).map(|(_, change)| (change.at, change.applied.unwrap_or(change.at)));
+    let event = |(number, change): (usize, &Change)| match change.applied {
+        Some(at) => (at, number.to_string()),
+        None => (change.at, format!("({number})")),
+    };
     Chart {
         title: "Learning curve".to_owned(),
         subtitle: run.label.clone(),
@@ -47,11 +51,13 @@ fn chart(run: &RunView, other: Option<&RunView>) -> Chart {
         up: "error rate (%)".to_owned(),
         curves,
         bands: bands.collect(),
+        events: tried(run).map(event).collect(),
         ..Chart::default()
     }
 }
 
-/// Draws the curves, with a numbered line for each change.
+/// Draws the curves, with a numbered line for each change. The number of one that never reached all
+/// hosts stands in parentheses.
 pub(super) fn curve_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
     let colors = Colors::of(ui);
     ui.horizontal(|ui| {
@@ -64,24 +70,7 @@ pub(super) fn curve_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut V
     let chart = chart(run, view.overlaid().map(|other| &**other));
     let percent = |rate: f64| format!("{} %", compact(rate));
     let shown = Shown { frame: Frame::Legend, ..Shown::new("Learning chart", &percent) };
-    let scatter = chart_ui(ui, &chart, shown, commands);
-
-    for (number, change) in tried(run) {
-        let x = scatter.position([change.applied.unwrap_or(change.at), 0.0]).x;
-        if !scatter.plot.x_range().contains(x) {
-            continue;
-        }
-
-        let ends = [pos2(x, scatter.plot.top() + 10.0), pos2(x, scatter.plot.bottom())];
-        let color = if change.applied.is_some() { colors.good } else { colors.weak };
-        match change.applied {
-            Some(_) => _ = ui.painter().line_segment(ends, Stroke::new(1.5, color)),
-            None => {
-                ui.painter().extend(Shape::dashed_line(&ends, Stroke::new(1.0, color), 4.0, 4.0))
-            }
-        }
-        ui.painter().text(ends[0], Align2::CENTER_BOTTOM, number, bold(Size::Small), color);
-    }
+    chart_ui(ui, &chart, shown, commands);
 }
 
 /// The changes by their numbers in the chart.

@@ -39,6 +39,8 @@ const LOGARITHMIC: &str = "balancers";
 pub struct Experiments {
     /// The form, once the page has seen the model.
     pub design: Option<Design>,
+    /// Whether the form stands in place of the last result.
+    pub is_editing: bool,
     /// What it can vary.
     pub choices: Vec<Varied>,
     /// The same of the scripts that it compares.
@@ -94,6 +96,11 @@ impl Experiments {
     /// The shown sweep.
     pub fn sweep(&self) -> Option<&Arc<Snapshot>> {
         self.shown.as_ref()
+    }
+
+    /// Whether the page has the form, and not a result.
+    pub fn shows_form(&self) -> bool {
+        self.is_editing || (self.shown.is_none() && self.job.is_none())
     }
 
     /// Lets the form offer what a model has.

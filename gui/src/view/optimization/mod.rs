@@ -11,7 +11,7 @@ use std::sync::Arc;
 pub use family::Family;
 use hms_inputs::Inputs;
 use hms_results::plots::{Chart, ChartCurve, CurveRole};
-use hms_search::charts::{Charts, OfFault};
+use hms_search::charts::{Charts, OfFault, axis_name};
 use hms_search::folder::{self, StoredResult};
 use hms_search::summary::Summary;
 use hms_search::{Launch, NoRecommendation, Objective, Recovery};
@@ -21,7 +21,7 @@ pub use plan::{Plan, Progress, rough_time};
 pub use plane::{Click, Dot, Plane};
 
 use super::draft::quoted;
-use super::search::{Search, Winner, title};
+use super::search::{Search, Turn, Winner};
 use crate::figures::with_unit;
 
 /// What the folder of a search holds.
@@ -58,6 +58,8 @@ pub struct Optimization {
 pub struct ObjectiveCharts {
     /// Its column.
     pub column: String,
+    /// Its name and unit on an axis.
+    pub axis_name: String,
     /// The factor from its values to those of the charts.
     pub factor: f64,
     /// The best candidate over the trials.
@@ -112,7 +114,7 @@ impl Optimization {
         // The form's search with constraints has a campaign too.
         let has_form = launch.as_ref().is_some_and(|launch| !launch.request.constraints.is_empty());
         let is_campaign = !has_form && path.join("campaign.toml").is_file();
-        let objectives = by_objective(&charts);
+        let objectives = by_objective(&charts, &search);
         let outcome = match &result {
             Some(result) => Some(Outcome::of(result, &search)),
             None if folder::has_ended(path) && !path.join(hms_search::RESULT_FILE).is_file() => {
@@ -168,29 +170,33 @@ impl Optimization {
         if self.is_campaign { "baseline" } else { "your settings" }
     }
 
-    /// A Pareto front, for saving.
+    /// The chart of a Pareto front. Its first curve has the points of the `plane`, in their order.
     pub fn front_chart(&self, plane: &Plane) -> Chart {
-        let dots = |name: &str, role, points| ChartCurve {
+        let [across, up] = [&plane.across, &plane.up].map(|column| {
+            let charts = self.objectives.iter().find(|charts| charts.column == *column);
+            charts.expect("a plane has two of the objectives")
+        });
+        let dots = |name: &str, role, points: Vec<[f64; 2]>| ChartCurve {
             name: name.to_owned(),
-            points,
+            points: points.iter().map(|[x, y]| [across.factor * x, up.factor * y]).collect(),
             dots: true,
             role,
             ..ChartCurve::default()
         };
+
+        let front = plane.front.iter().map(|dot| dot.at).collect();
+        let others = [
+            dots(self.baseline(), CurveRole::Baseline, plane.baseline.into_iter().collect()),
+            dots("chosen", CurveRole::Result, plane.chosen.into_iter().collect()),
+        ];
+        let mut curves = vec![dots("Pareto front", CurveRole::Data, front)];
+        curves.extend(others.into_iter().filter(|curve| !curve.points.is_empty()));
         Chart {
             title: "Pareto front".to_owned(),
             subtitle: "Each point on the same validation seeds".to_owned(),
-            across: title(&self.search.history, &plane.across),
-            up: title(&self.search.history, &plane.up),
-            curves: vec![
-                dots(
-                    "Pareto front",
-                    CurveRole::Data,
-                    plane.front.iter().map(|dot| dot.at).collect(),
-                ),
-                dots(self.baseline(), CurveRole::Baseline, Vec::from_iter(plane.baseline)),
-                dots("chosen", CurveRole::Result, Vec::from_iter(plane.chosen)),
-            ],
+            across: across.axis_name.clone(),
+            up: up.axis_name.clone(),
+            curves,
             ..Chart::default()
         }
     }
@@ -206,11 +212,16 @@ fn damage_text(error: &NoRecommendation) -> String {
     format!("{} cannot be read: {cause}.", path.file_name().unwrap_or_default().display())
 }
 
-fn by_objective(charts: &Charts) -> Vec<ObjectiveCharts> {
+fn by_objective(charts: &Charts, search: &Search) -> Vec<ObjectiveCharts> {
+    let event = |turn: &Turn| (search.trials_after(turn.generation - 1.0), turn.what.clone());
     let of = |(at, objective): (usize, &Objective)| ObjectiveCharts {
         column: objective.column().to_owned(),
+        axis_name: axis_name(objective),
         factor: objective.axis().0,
-        convergence: charts.convergence[at].clone(),
+        convergence: Chart {
+            events: search.turns.iter().map(event).collect(),
+            ..charts.convergence[at].clone()
+        },
         is_relative: charts.is_relative[at],
         changes: charts.curves.iter().map(|(text, _)| text.clone()).collect(),
         curves: charts.curves.iter().map(|(_, curves)| curves[at].clone()).collect(),

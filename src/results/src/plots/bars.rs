@@ -10,8 +10,8 @@ use super::{Format, Key, MARGIN, RIGHT, Tone, WIDTH, draw_heading, draw_legend};
 const LANE_HEIGHT: f64 = 32.0;
 const TOP: f64 = 120.0;
 const NAMES_WIDTH: f64 = 240.0;
-/// The colors of the parts, as places among those of curves: orange, blue and gray.
-const COLORS: [usize; 3] = [4, 0, 6];
+/// The colors of the parts, as places among those of curves: orange, blue, gray, pink and red.
+const COLORS: [usize; 5] = [4, 0, 6, 3, 1];
 
 /// Bars over one axis.
 #[derive(Clone, Debug, PartialEq)]
@@ -22,7 +22,7 @@ pub struct Bars {
     pub subtitle: String,
     /// Name and unit of the axis.
     pub across: String,
-    /// The names of up to three parts.
+    /// The names of up to five parts.
     pub parts: Vec<&'static str>,
     /// The name of each bar, and the lengths of its parts.
     pub bars: Vec<(String, Vec<f64>)>,

@@ -20,6 +20,9 @@ pub struct Chart {
     pub curves: Vec<ChartCurve>,
     /// Shaded stretches of the horizontal axis.
     pub bands: Vec<(f64, f64)>,
+    /// Places on the horizontal axis at which something happened, from left to right. Each gets a
+    /// thin line, and its text if there is room.
+    pub events: Vec<(f64, String)>,
     /// The labels of the horizontal positions 0, 1 and so on, if these stand for something else.
     pub ticks: Vec<String>,
     /// Whether equal distances on the horizontal axis are equal ratios.

@@ -80,6 +80,17 @@ pub(super) fn draw(chart: &Chart, theme: &Theme, top: f64) -> Canvas {
         }
     }
 
+    let mut free_from = left;
+    for (at, text) in chart.events.iter().filter(|(at, _)| is_visible(&[across.way(*at)])) {
+        let x = panel.x(*at);
+        canvas.line(vec![(x, top), (x, panel.bottom)], 1.0, theme.faint);
+        let end = x + 6.0 + theme.small().width(text);
+        if x >= free_from && end < theme.right() {
+            canvas.text((x + 6.0, top + 16.0), text, theme.small());
+            free_from = end;
+        }
+    }
+
     let styled = || chart.curves.iter().zip(chart.color_places());
     let marks: Vec<Marks> =
         chart.curves.iter().map(|curve| curve.marks(&|point| panel.shares(point))).collect();

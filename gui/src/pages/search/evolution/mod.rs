@@ -16,7 +16,7 @@ use crate::widgets::card::{card, split_left, split_top, tab, title};
 use crate::widgets::parallel::{self, parallel_ui};
 
 /// The share of the height that the upper cards have.
-const UPPER: f32 = 0.64;
+const UPPER: f32 = 0.68;
 
 /// State of the view.
 #[derive(Default)]
@@ -26,6 +26,7 @@ pub(super) struct EvolutionView {
     selected: Option<(PathBuf, usize)>,
     /// With several objectives: whether the spread of changes stands in place of parallel axes.
     shows_spread: bool,
+    tree: tree::Tree,
 }
 
 impl EvolutionView {
@@ -58,7 +59,7 @@ impl EvolutionView {
         }
 
         let clicks = [
-            tree::ui(&mut card(ui, tree, "tree"), search, objective, selected, commands),
+            self.tree.ui(&mut card(ui, tree, "tree"), search, objective, selected, commands),
             origin::ui(&mut card(ui, origin, "origin"), search, *objective, selected, commands),
             self.spread_ui(&mut card(ui, spread, "spread"), search, selected),
             population::dropped_ui(&mut card(ui, dropped, "dropped"), family, selected),

@@ -11,7 +11,7 @@ use crate::view::View;
 use crate::view::metrics::QueryResult;
 use crate::view::run::RunView;
 use crate::widgets::card::absence;
-use crate::widgets::chart::{columns_of, series_ui};
+use crate::widgets::chart::series_ui;
 use crate::widgets::table::save_table;
 
 /// Titles of common queries, and their texts.
@@ -137,14 +137,14 @@ fn result_ui(
         save_table(ui, "Save series", commands, || sheet(series));
     });
     let end = run.chronicle.end().as_secs_f64();
-    let columns = columns_of(ui);
-    let curves = result.drawn.iter().map(|(name, points)| ChartCurve {
-        name: name.clone(),
-        points: points.visible(0.0, end, columns),
-        dots: false,
-        ..ChartCurve::default()
-    });
-    let chart = Chart {
+    let curves = |columns| {
+        result.drawn.iter().map(move |(name, points)| ChartCurve {
+            name: name.clone(),
+            points: points.visible(0.0, end, columns),
+            ..ChartCurve::default()
+        })
+    };
+    let chart = |columns| Chart {
         title: result.query.clone(),
         subtitle: run.label.clone(),
         across: "simulated time (s)".to_owned(),
@@ -153,12 +153,12 @@ fn result_ui(
             .find(|(_, query)| *query == result.query)
             .map_or("value", |(title, _)| title)
             .to_lowercase(),
-        curves: curves.collect(),
+        curves: curves(columns).collect(),
         ..Chart::default()
     };
-    let height = (ui.available_height() - 20.0 * chart.curves.len().div_ceil(3) as f32).max(120.0);
+    let height = (ui.available_height() - 20.0 * result.drawn.len().div_ceil(3) as f32).max(120.0);
     let shown = (height, Some(instant.as_secs_f64()));
-    if let Some(at) = series_ui(ui, &chart, shown, commands) {
+    if let Some(at) = series_ui(ui, chart, shown, commands) {
         commands.push(Command::Seek(Instant::from_nanos((at.max(0.0) * 1e9) as u64)));
     }
 }

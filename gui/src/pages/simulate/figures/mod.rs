@@ -19,7 +19,7 @@ use crate::view::View;
 use crate::view::page::Tab;
 use crate::view::run::RunView;
 use crate::widgets::card::{TILE_HEIGHT, tile};
-use crate::widgets::chart::{columns_of, series_ui};
+use crate::widgets::chart::series_ui;
 use crate::widgets::table::save_table;
 
 /// State of the view.
@@ -72,7 +72,7 @@ impl FiguresView {
             ui.separator();
             losses(ui, run, commands);
             let shown = (170.0, Some(view.instant.as_secs_f64()));
-            series_ui(ui, &super::hosts::requests_of(ui, run), shown, commands);
+            series_ui(ui, |columns| super::hosts::requests_of(run, columns), shown, commands);
             ui.separator();
             overhead(ui, (self.room * 0.25).max(170.0), run, view, commands);
             ui.separator();
@@ -90,27 +90,26 @@ impl FiguresView {
 /// CPU time of the stack by component, over time.
 fn overhead(ui: &mut Ui, height: f32, run: &RunView, view: &View, commands: &mut Vec<Command>) {
     const COMPONENTS: [&str; 4] = ["health", "supervisor", "breaker", "overload"];
-    let pixels = columns_of(ui);
-    let curve = |component: &&str| {
+    let curve = |component: &str, columns| {
         let pyramid = run.column(&format!("stack_cpu_{component}_s"))?;
-        let points = pyramid.visible(0.0, run.length(), pixels);
+        let points = pyramid.visible(0.0, run.length(), columns);
         Some(ChartCurve {
-            name: (*component).to_owned(),
+            name: component.to_owned(),
             points,
             dots: false,
             ..ChartCurve::default()
         })
     };
-    let chart = Chart {
+    let chart = |columns| Chart {
         title: "CPU time of the stack by component".to_owned(),
         subtitle: run.label.clone(),
         across: "simulated time (s)".to_owned(),
         up: "CPU seconds per interval, all hosts".to_owned(),
-        curves: COMPONENTS.iter().filter_map(curve).collect(),
+        curves: COMPONENTS.iter().filter_map(|component| curve(component, columns)).collect(),
         ..Chart::default()
     };
     let shown = (height, Some(view.instant.as_secs_f64()));
-    if let Some(at) = series_ui(ui, &chart, shown, commands) {
+    if let Some(at) = series_ui(ui, chart, shown, commands) {
         commands.push(Command::Seek(hms_machine::Instant::from_nanos((at.max(0.0) * 1e9) as u64)));
     }
 }

@@ -57,7 +57,7 @@ impl ReadingsPart {
         combo.response.labelled_by(label.id);
         let height = (ui.available_height() - 70.0).max(90.0);
         let shown = (height, None);
-        if let Some(at) = series_ui(ui, &chart(&names[place], readings), shown, commands) {
+        if let Some(at) = series_ui(ui, |_| chart(&names[place], readings), shown, commands) {
             commands.push(Command::Seek(Instant::from_nanos((at.max(0.0) * 1e9) as u64)));
         }
     }

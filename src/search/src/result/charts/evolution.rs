@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::sort::SharedSort;
 use hms_results::Columns;
+use hms_results::export::Sheet;
 use hms_results::plots::{Chart, ChartCurve, CurveRole};
 
 use super::{YOURS, axis_name, dots};
@@ -17,6 +18,11 @@ const SPREAD: f64 = 0.6;
 const LINK_POINTS: usize = 16;
 /// With more generations, the axis has plain numbers.
 const NAMED_GENERATIONS_MAX: usize = 20;
+/// With more links between ancestors, only those of first parents are drawn: the others would cover
+/// them.
+const LINKS_MAX: usize = 200;
+/// The places of the colors of parents, of unsafe candidates and of the ancestry.
+const COLORS: [usize; 3] = [5, 4, 0];
 
 /// A search as a family tree. Of a campaign with phases it has the last, since figures under other
 /// conditions cannot share an axis.
@@ -157,16 +163,15 @@ impl Evolution {
         new.chain(inherited.iter().filter(is_gone).map(|old| format!("without {old}"))).collect()
     }
 
-    /// A curve from parent to child for all ancestors of a candidate that have a value.
-    pub fn ancestry(&self, candidate: usize, objective: usize) -> Vec<Vec<[f64; 2]>> {
+    /// The pairs of parent and child among the ancestors of a candidate.
+    fn ancestry(&self, candidate: usize) -> Vec<[usize; 2]> {
         let mut open = BTreeSet::from([candidate]);
         let mut links = Vec::new();
         // Parents come before their children, so each ancestor is met once.
         while let Some(child) = open.pop_last() {
             for parent in &self.candidates[child].parents {
                 open.insert(*parent);
-                let ends = self.point(*parent, objective).zip(self.point(child, objective));
-                links.extend(ends.map(|(from, to)| link(from, to)));
+                links.push([*parent, child]);
             }
         }
         links
@@ -223,21 +228,42 @@ impl Evolution {
         let end = self.generations as f64 + SPREAD / 2.0;
         let baseline =
             point(0).into_iter().flat_map(|[start, value]| [[start, value], [end, value]]);
-        let mut ancestry = Vec::new();
-        for link in self.ancestry(candidate, position) {
-            ancestry.extend(link.into_iter().map(scaled).chain([[f64::NAN; 2]]));
+
+        let mut links = self.ancestry(candidate);
+        links.retain(|ends| ends.iter().all(|at| point(*at).is_some()));
+        let lineage = self.lineage(candidate);
+        let is_crowded = links.len() > LINKS_MAX;
+        if is_crowded {
+            links = lineage.array_windows().copied().collect();
         }
-        let name = if candidate == self.leader { "leader" } else { "selected" };
+        let ends = links.iter().filter_map(|[parent, child]| point(*parent).zip(point(*child)));
+        let ancestry =
+            ends.flat_map(|(from, to)| link(from, to).into_iter().chain([[f64::NAN; 2]]));
+
+        // A line that rises is mostly the repair of such an ancestor.
+        let last_unsafe = lineage.iter().rfind(|at| self.candidates[**at].is_unsafe());
+        let remark = last_unsafe.and_then(|at| {
+            let ancestor = &self.candidates[*at];
+            Some((point(*at)?, format!("candidate {} {}", ancestor.row, ancestor.reason)))
+        });
+
+        let colored = |curve, color| ChartCurve { color: Some(color), ..curve };
+        let [of_parents, of_unsafe, of_ancestry] = COLORS;
+        let is_dropped = |child: &Individual| !child.is_parent() && !child.is_unsafe();
+        let line_name = if is_crowded { "first parents" } else { "ancestry" };
+        let name = if candidate == self.leader { "best" } else { "selected" };
         let mut curves = vec![
-            dots("kept as a parent", CurveRole::Data, those(Individual::is_parent)),
-            line(YOURS, CurveRole::Baseline, baseline.collect()),
-            dots(
-                "dropped",
-                CurveRole::Reference,
-                those(|one| !one.is_parent() && !one.is_unsafe()),
+            dots("dropped", CurveRole::Reference, those(is_dropped)),
+            colored(
+                dots("kept as a parent", CurveRole::Data, those(Individual::is_parent)),
+                of_parents,
             ),
-            dots("does harm or exceeds a limit", CurveRole::Data, those(Individual::is_unsafe)),
-            line("ancestry", CurveRole::Data, ancestry),
+            colored(
+                dots("does harm or exceeds a limit", CurveRole::Data, those(Individual::is_unsafe)),
+                of_unsafe,
+            ),
+            line(YOURS, CurveRole::Baseline, baseline.collect()),
+            colored(line(line_name, CurveRole::Data, ancestry.collect()), of_ancestry),
             dots(name, CurveRole::Result, Vec::from_iter(point(candidate))),
         ];
         curves.retain(|curve| !curve.points.is_empty());
@@ -258,8 +284,26 @@ impl Evolution {
             up: axis_name(objective),
             curves,
             ticks,
+            remarks: remark.into_iter().collect(),
+            measurements: Some(self.sheet(objective, position)),
             ..Chart::default()
         }
+    }
+
+    /// A row for each candidate that has a value of the objective at a `position`.
+    fn sheet(&self, objective: &Objective, position: usize) -> Sheet {
+        let rows = || self.candidates.iter().filter(|candidate| position < candidate.values.len());
+        let parent = |candidate: &Individual, which: usize| {
+            Some(self.candidates[*candidate.parents.get(which)?].row as f64)
+        };
+        let value = |candidate: &Individual| objective.axis().0 * candidate.values[position];
+        Sheet::default()
+            .numbers("candidate", rows().map(|candidate| Some(candidate.row as f64)))
+            .numbers("generation", rows().map(|candidate| Some(candidate.generation as f64)))
+            .numbers("parent_1", rows().map(|candidate| parent(candidate, 0)))
+            .numbers("parent_2", rows().map(|candidate| parent(candidate, 1)))
+            .texts("fate", rows().map(|candidate| Some(candidate.fate.name())))
+            .numbers(axis_name(objective), rows().map(|candidate| Some(value(candidate))))
     }
 }
 

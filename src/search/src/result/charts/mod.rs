@@ -174,7 +174,8 @@ fn read_if_there(folder: &Path, file: &str) -> Result<Columns, NoRecommendation>
         .map_err(|error| NoRecommendation::Unreadable { path, cause: error.to_string() })
 }
 
-pub(super) fn axis_name(objective: &Objective) -> String {
+/// The name of an objective on an axis, with its unit.
+pub fn axis_name(objective: &Objective) -> String {
     let name = objective.label().to_owned();
     match objective.axis().1 {
         "" => name,
