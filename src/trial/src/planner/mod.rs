@@ -171,7 +171,10 @@ impl Planner<'_> {
             return self.hand_over(self.briefing.budget.saturating_mul(self.runs_after_search()));
         }
         let Some(baseline) = baseline else {
-            return (Progress::Unexplained, "; the twin exceeds the limits of a run".to_owned());
+            return (
+                Progress::Unexplained,
+                "; the simulation exceeds the limits of a run".to_owned(),
+            );
         };
         if !is_explained {
             proposal.before = baseline.until_now;
@@ -179,7 +182,7 @@ impl Planner<'_> {
                 [baseline.until_now, seen].map(|losses| percent(losses.share(), 1));
             return (
                 Progress::Unexplained,
-                format!("; the twin loses {twin}, but clients lost {clients}"),
+                format!("; the simulated error rate is {twin}, but clients saw {clients}"),
             );
         }
 

@@ -251,7 +251,7 @@ fn with_too_little_evidence_or_errors_that_the_twin_lacks_nothing_changes_and_it
           { kind = 'errors', at = '51s', for = '3s', share = 0.3, target.service = 'api' }",
             "too little evidence: 2 incidents",
         ),
-        ("{ kind = 'errors', at = '5s', share = 0.2, target.service = 'api' }", "but clients lost"),
+        ("{ kind = 'errors', at = '5s', share = 0.2, target.service = 'api' }", "but clients saw"),
     ];
     for (faults, reason) in cases {
         let outcome = learn(faults);

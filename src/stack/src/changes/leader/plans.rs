@@ -189,16 +189,21 @@ impl Leader {
         let [before, after] = [proposal.before, proposal.after].map(|one| percent(one.share(), 1));
         let cpu = format!("{:.1} s of CPU time", cpu.as_secs_f64());
         if set.is_empty() || !present.optimizer.is_worthwhile(proposal) {
-            let finding = format!("the twin loses {before}, and nothing is clearly better");
+            let finding =
+                format!("the simulated error rate is {before}, and nothing is clearly better");
             return (None, format!("{reason}; {finding} ({cpu})"));
         }
 
         let values: Vec<_> = set.iter().map(|(name, value)| format!("{name} = {value}")).collect();
         let values = values.join(", ");
         if self.trials.have_refuted(&set) {
-            return (None, format!("{reason}; the twin favors {values}, which has proved worse"));
+            return (
+                None,
+                format!("{reason}; the simulation favors {values}, which has proved worse"),
+            );
         }
-        let finding = format!("with {values} the twin loses {after} in place of {before}");
+        let finding =
+            format!("with {values} the simulated error rate is {after} instead of {before}");
         (Some(set), format!("{reason}; {finding} ({cpu})"))
     }
 }

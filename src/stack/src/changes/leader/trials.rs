@@ -86,7 +86,7 @@ impl Trials {
     /// A plan could not explain the errors that it has `seen` with learned values.
     pub(super) fn follow_unexplained(&mut self, seen: Losses, now: Instant) {
         if let Some(doubt) = self.probation.unexplained(seen, now).filter(|_| self.are_idle()) {
-            self.state = State::Due(doubt, "the twin cannot explain that".to_owned());
+            self.state = State::Due(doubt, "the simulation cannot explain that".to_owned());
         }
     }
 }
@@ -136,10 +136,11 @@ impl Leader {
 
         match std::mem::take(&mut self.trials.state) {
             State::Due(doubt, why) => {
-                let lost = format!("clients lost {} with learned settings", share(doubt.losses));
+                let errors =
+                    format!("the error rate was {} with learned settings", share(doubt.losses));
                 report(
                     ChangeStep::Advised,
-                    format!("{lost}, and {why}; the installed ones get a trial"),
+                    format!("{errors}, and {why}; the installed ones get a trial"),
                 );
 
                 let replaced = self.committed.learned.replaced.clone();
@@ -167,7 +168,9 @@ impl Leader {
             }
             State::Judged(Trial { doubt, learned, .. }, Verdict::Better(tried)) => {
                 let (new, old) = (share(tried), share(doubt.losses));
-                let text = format!("the installed settings lost {new} in place of {old}, and stay");
+                let text = format!(
+                    "the installed settings have an error rate of {new} instead of {old}, and stay"
+                );
                 report(ChangeStep::Kept, text);
 
                 let trials = &mut self.trials;
