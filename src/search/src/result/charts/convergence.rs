@@ -126,7 +126,7 @@ pub(super) fn chart(
     measurements.retain(|measurement| measurement.value.is_finite());
 
     // A sentence beside the line would seem to be about the winner, so it stands in the caption.
-    let mut replaced = dots("leader replaced", CurveRole::Data, Vec::new());
+    let mut replaced = dots("best replaced", CurveRole::Data, Vec::new());
     replaced.color = Some(REPLACED_COLOR);
     let mut setbacks = String::new();
     for step in 1..values.len() {
@@ -141,7 +141,7 @@ pub(super) fn chart(
                 format!("At trial {}", trials[step])
             };
             replaced.points.push([trials[step], shown[step]]);
-            setbacks += &format!(". {when}, a leader was replaced since it {cause}");
+            setbacks += &format!(". {when}, the best candidate was replaced since it {cause}");
         } else if is_winner && (change[1] / change[0] - 1.0).abs() >= SETBACK_MIN {
             setbacks += ". The last checks have cost a part of the gain";
         }
@@ -348,9 +348,9 @@ mod tests {
             [&generations, &history],
             &Rows::all(&Columns::default()),
         );
-        let mark = chart.curves.iter().find(|curve| curve.name == "leader replaced").unwrap();
+        let mark = chart.curves.iter().find(|curve| curve.name == "best replaced").unwrap();
         assert_eq!((&mark.points[..], &chart.remarks[..]), (&[[430.0, 75.0]][..], &[][..]));
-        let sentence = "At trial 430, a leader was replaced since it did harm in a surge";
+        let sentence = "At trial 430, the best candidate was replaced since it did harm in a surge";
         assert!(chart.subtitle.ends_with(sentence), "{}", chart.subtitle);
     }
 }
