@@ -202,14 +202,10 @@ fn check(path: &Path, stacks: &[Configuration]) -> Result<FileReport, String> {
         }
         FileKind::Evolution => {
             let plan = hms_search::load(path).map_err(|error| error.to_string())?;
-            let genes = plan.gene_count();
-            let objectives = plan.goals.targets.len();
-            let text = format!(
-                "{} {}: {genes} genes, {objectives} objectives, {} presets",
-                kind.name(),
-                plan.name,
-                plan.presets.len()
-            );
+            let genes = counted(plan.gene_count(), "gene");
+            let objectives = counted(plan.goals.targets.len(), "objective");
+            let presets = counted(plan.presets.len(), "preset");
+            let text = format!("{} {}: {genes}, {objectives}, {presets}", kind.name(), plan.name);
             Ok(FileReport { text, warnings: plan.without_effect() })
         }
         FileKind::Scenario => {
