@@ -251,7 +251,7 @@ impl SearchBar {
                 self.print_if_new(&text, changes);
                 format!("generation {generation}, {text}")
             }
-            Phase::Starting(_) => "trying the rules by hand".to_owned(),
+            Phase::Starting(_) => "trying the reference policies".to_owned(),
             Phase::Polishing => "trying single changes of the best candidate".to_owned(),
             Phase::Stressing => "trying other faults on the best candidate".to_owned(),
             Phase::Reviewing => "reviewing the best candidate".to_owned(),

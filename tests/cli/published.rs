@@ -378,7 +378,12 @@ fn an_export_of_a_search_as_published_takes_what_it_writes_through_the_gate() {
          load = [{ name = 'users', service = 'api', arrivals = '5/s', timeout = '10s' }]",
     );
     let search = "evolve flaky.toml --genes retry --algorithm random --search as_published=true --trials 200";
-    assert!(line(&bench, &format!("{search} --out out")).ok().contains("has not met the gate"));
+    let text = line(&bench, &format!("{search} --out out"))
+        .ok()
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
+    assert!(text.contains("has not been checked for harm"), "{text}");
 
     // The verdict has no slow responses, but the gate does.
     let retries =

@@ -592,7 +592,7 @@ fn the_export_of_a_search_that_wrote_other_values_has_the_measured_ones() {
     let released = fs::read_to_string(bench.path("released.diff")).unwrap();
     assert_eq!(export["text"], released.replace("timeout queue 2s", "timeout queue 750ms"));
     let remark = export["remarks"][0].as_str().unwrap();
-    assert!(remark.contains("connections.queue_timeout = 2s in place of 750ms"), "{remark}");
+    assert!(remark.contains("connections.queue_timeout = 2s instead of 750ms"), "{remark}");
 
     // Files that have the released patch get the one that corrects it.
     git(&bench.path(""), &["apply", "released.diff"]);
@@ -609,7 +609,7 @@ fn the_export_of_a_search_that_wrote_other_values_has_the_measured_ones() {
 fn a_search_that_wrote_other_values_is_no_stack_until_it_is_confirmed_again() {
     let bench = extracted("haproxy-8ab3d5af");
     let refused = bench.hms(&["run", "queue.toml", "--stack", "queue"]);
-    refused.fails(2, &["2s in place of 750ms", "`hms evolve queue --point 1`"]);
+    refused.fails(2, &["2s instead of 750ms", "`hms evolve queue --point 1`"]);
     json_of(&bench, "run queue.toml --stack queue/best/recommended.toml --out as-written");
 
     let answer = json_of(&bench, "evolve queue --point 1");

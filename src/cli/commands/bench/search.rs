@@ -15,8 +15,8 @@ use crate::version::build;
 use crate::{interrupt, output};
 
 const NOTE: &str = "A loss is the objective of what a run recommends, on fresh seeds and as a share \
-    of the baseline's; lower is better. An answer that does harm there counts as at least 1. The \
-    trials include those of the gate and the verdict.";
+    of the baseline's; lower is better. A result that does harm there counts as at least 1. The \
+    trials include those of the checks for harm and the verdict.";
 
 /// Arguments of `hms bench search`.
 #[derive(Debug, clap::Args)]
@@ -24,8 +24,8 @@ pub(super) struct Arguments {
     /// The problems; default: the newest version of each.
     #[arg(value_name = "PROBLEM", value_parser = PossibleValuesParser::new(Problem::all().map(|problem| problem.name)))]
     problems: Vec<String>,
-    /// An algorithm of `hms evolve`, or a rule by hand: rule-of-thumb, checklist, shortest-waits or
-    /// halved-waits.
+    /// An algorithm of `hms evolve`, or a reference policy: rule-of-thumb, checklist,
+    /// shortest-waits or halved-waits.
     #[arg(long, value_name = "NAME", default_value = "guided")]
     algorithm: String,
     /// Leaves these parts out of the search, to measure what they gain.

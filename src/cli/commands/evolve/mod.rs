@@ -54,7 +54,7 @@ Exit codes: 0 ok, 1 a file is damaged or nothing was chosen, 2 a file or flag is
   family: { range, by_fault, harmed, dropped, to_measure, weak_points } (null without ranges or episodes; changes have evidence),
   objectives: [{ objective, baseline, optimized, improvement, p, finding }] (the keys above are about the first),
   setbacks: [{ condition, figure, entry, baseline, changed, severity, is_significant }], dropped: [{ changes, setback }], earlier_verdicts,
-  front: [{ point, values, chosen, changes, setback (of a bolder answer),
+  front: [{ point, values, chosen, changes, setback (of a riskier second answer),
     second_replicas: { services, pods_today, seeds, outcome, warnings } (of one with more replicas) }], front_baseline (on validation seeds), left_out, misses_slos, next_steps, request,
   ended, generations, candidates, trials, trials_run, out, wall_seconds; with --analyze also baselines, finalists and elsewhere, as below
 For a campaign:
@@ -110,7 +110,7 @@ pub(crate) struct Arguments {
     /// runs the algorithm without any addition of HMS, and without=restarts,near-starts without these.
     #[arg(long, hide_short_help = true, value_name = "KEY=VALUE")]
     search: Vec<String>,
-    /// With the folder of a finished search in place of SCENARIO: confirms this point of its
+    /// With the folder of a finished search instead of SCENARIO: confirms this point of its
     /// Pareto front, or its second answer, and makes it the result that is run and exported.
     #[arg(long, hide_short_help = true, value_name = "N", conflicts_with_all = [
         "from", "seed", "overrides", "objective", "genes", "algorithm", "search", "trials", "no_stress",

@@ -31,7 +31,10 @@ pub(super) fn contenders(answer: &SearchResult) -> String {
     if rows.len() <= 2 {
         return String::new();
     }
-    format!("\nThe winner (knee) and its best rivals, on held-out seeds:\n{}", table(&rows))
+    format!(
+        "\nThe winner (`knee`, the best trade-off) and the best alternatives, on held-out seeds:\n{}",
+        table(&rows)
+    )
 }
 
 /// What the analysis adds: the reference methods, the finalists, and harsh conditions.
@@ -40,7 +43,7 @@ pub(super) fn analysis_summary(study: &Study) -> String {
     for reference in study.references() {
         let gain = match &reference.improvements[0] {
             None => "cannot be compared".to_owned(),
-            gain => format!("the loss of the winner is lower by {}", hms_search::share(gain)),
+            gain => format!("the winner is better by {}", hms_search::share(gain)),
         };
 
         text += &format!("{}, {} trials: {gain}\n", reference.name, reference.trials);
@@ -119,13 +122,16 @@ pub(super) fn pilot(
         };
         text.push_str(&format!(
             "  {}: loss {:.4} ± {:.4} per seed; {ratio}; {power_text}{rough}\n",
-            advice.target.name, advice.mean, advice.deviation
+            advice.target.label(),
+            advice.mean,
+            advice.deviation
         ));
         if let Some(replicates) = advice.replicates {
             text.push_str(&format!(
                 "  {}: on {replicates} search seeds a candidate that is better by {claim} % is \
                  ahead in nine of ten cases (it has up to {})\n",
-                advice.target.name, found.search_seeds
+                advice.target.label(),
+                found.search_seeds
             ));
         }
     }

@@ -38,7 +38,7 @@ impl Reader<'_> {
             let path = format!("objectives[{position}]");
             let Some(target) = self.target(name, &path, cost.as_ref()) else { continue };
             if targets.iter().any(|other| other.name == target.name) {
-                let problem = Problem::new(path, format!("`{}` appears twice", target.name))
+                let problem = Problem::new(path, format!("`{}` appears twice", target.label()))
                     .help("remove one");
                 self.report(name.span(), problem);
             } else {
@@ -47,7 +47,7 @@ impl Reader<'_> {
         }
         if file.objectives.get_ref().is_empty() {
             let problem = Problem::new("objectives", "no objective is named")
-                .help("name one or more, such as \"client_loss\"");
+                .help("name one or more, such as \"error_rate\"");
             self.report(file.objectives.span(), problem);
         }
         let is_cost = |name: &Spanned<String>| {

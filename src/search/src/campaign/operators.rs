@@ -76,7 +76,8 @@ table! {
         Truncation "truncation" [Genetic] "Any member of the better half.";
     }
     Crossover "crossover" {
-        Mixing "mixing" [Guided] "The leader tries the remedies of the others one by one. The default.";
+        Mixing "mixing" [Guided]
+            "The best candidate so far tries the other members' changes, one group at a time. The default.";
         SimulatedBinary "simulated-binary" [Genetic] "Values near those of the parents (SBX).";
         Uniform "uniform" [Genetic] "Each gene from either parent.";
         TwoPoint "two-point" [Genetic] "The genes between two cuts are exchanged.";
@@ -85,8 +86,8 @@ table! {
     }
     Mutation "mutation" {
         Directed "directed" [Guided]
-            "First the remedies that suit the causes of the leader's failures. The default.";
-        Undirected "undirected" [Guided] "All remedies are equally likely.";
+            "First the changes that suit the causes of the best candidate's failed requests. The default.";
+        Undirected "undirected" [Guided] "All changes are equally likely.";
         Polynomial "polynomial" [Genetic] "Mostly small steps.";
         HeavyTailed "heavy-tailed" [Genetic]
             "The same in a number of genes that follows a power law. It has no `mutation_rate`.";

@@ -138,6 +138,11 @@ pub(crate) const DUPLICATES: &str = ObjectiveKind::DuplicateWrites.name();
 /// The unit of a [`Target::relative`] loss.
 pub(crate) const RELATIVE_UNIT: &str = "times the least known";
 
+/// The name of a column in text for people.
+pub(crate) fn label_of(column: &str) -> &str {
+    if column == CLIENTS { "error_rate" } else { column }
+}
+
 impl Target {
     /// A single objective.
     pub fn single(figure: Figure) -> Target {
@@ -153,6 +158,11 @@ impl Target {
     /// which candidate is better.
     pub fn is_mean(&self) -> bool {
         self.aggregate == Aggregate::Mean
+    }
+
+    /// The name in text for people, which calls the column `client_loss` by its key `error_rate`.
+    pub fn label(&self) -> String {
+        self.name.replace(self.inner(), label_of(self.inner()))
     }
 
     /// The name for files.

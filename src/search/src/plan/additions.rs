@@ -27,7 +27,7 @@ impl SearchPlan {
         if settings.as_published {
             return Some(format!(
                 "`{name}` ran as published, with each candidate on {}. No price or built-in limit \
-                 applied, and the winner has not met the gate: an export runs that first.",
+                 applied, and the winner has not been checked for harm: an export does that first.",
                 counted(self.seeds.members, "seed")
             ));
         }
@@ -48,7 +48,8 @@ impl SearchPlan {
         let around = around.into_iter().filter_map(|(text, is_on)| is_on.then_some(text));
         let added = own.into_iter().map(Addition::phrase).chain(around);
         Some(format!(
-            "HMS has added to `{name}`: {}, and the gate. The key `as_published` turns all that off.",
+            "HMS has added to `{name}`: {}, and the checks for harm. The key `as_published` turns \
+             all that off.",
             Vec::from_iter(added).join(", ")
         ))
     }

@@ -262,8 +262,8 @@ impl SearchPlan {
         let given = self.request.trials.filter(|trials| *trials < needed)?;
         Some(format!(
             "--trials: a budget of {given} trials is too small to rely on the verdict: your settings take \
-             {members} of them, and each candidate as many before it can lead. Give it at least \
-             {needed}."
+             {members} of them, and each candidate as many before it can become the best. Give it \
+             at least {needed}."
         ))
     }
 }

@@ -26,7 +26,9 @@ pub(super) fn of_history(frame: &mut Frame, campaign: &SearchCampaign, entries: 
     frame.counts("phase", help, |row| Some(entries[row].phase as u64));
     let against =
         |Entry { tried, .. }: &Entry| (!tried.changes.is_empty()).then_some(tried.leader as u64);
-    frame.counts("against", "The leader that it had to beat.", |row| against(&entries[row]));
+    frame.counts("against", "The best candidate so far, which it had to beat.", |row| {
+        against(&entries[row])
+    });
     let apart = |entry: &Entry| match (&entry.own.objectives[..], &entry.leader.objectives[..]) {
         _ if entry.own.failure.is_some() => Some(1.0),
         ([own], [leader]) if *leader != 0.0 => {
@@ -34,8 +36,8 @@ pub(super) fn of_history(frame: &mut Frame, campaign: &SearchCampaign, entries: 
         }
         _ => None,
     };
-    let help = "By what share its loss was higher than that leader's on its seeds; 1 if it failed. \
-        Null if that is unknown, and with several objectives.";
+    let help = "By what share its loss was higher than that candidate's on its seeds; 1 if it \
+        failed. Null if that is unknown, and with several objectives.";
     frame.numbers("apart", "", help, |row| apart(&entries[row]));
     let first_rows =
         BTreeMap::from_iter(keys.iter().enumerate().rev().map(|(row, key)| (key, row)));

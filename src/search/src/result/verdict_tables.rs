@@ -188,7 +188,7 @@ fn verdict(plan: &SearchPlan, result: &SearchResult) -> Frame {
     rows.extend(search_rows(result));
     let mut frame = Frame::new(rows.len());
     let help = "baseline, optimized (the winner, even if it is not recommended), a point of the \
-        front, or a rule by hand.";
+        front, or a reference policy.";
     frame.texts("stack", help, |row| Some(rows[row].stack.clone()));
     let help = "Its seeds: held_out, validation or search. Compare only rows of one sample.";
     frame.texts("sample", help, |row| Some(rows[row].sample.to_owned()));

@@ -33,7 +33,7 @@ impl Run<'_> {
         let is_missing = |check: &&Check| !self.guard.has_checked(best, **check);
         let missing = self.plan.method.checks.iter().filter(is_missing).map(|check| check.name());
         let missing: Vec<&str> = missing.chain(["the verdict on held-out seeds"]).collect();
-        lines.push(format!("It lacks: {}.", missing.join(", ")));
+        lines.push(format!("Checks still to run: {}.", missing.join(", ")));
         Some(lines.join("\n"))
     }
 

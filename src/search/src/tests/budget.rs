@@ -115,7 +115,8 @@ fn an_interrupted_review_leaves_a_report_of_the_best_candidate_and_of_the_checks
         panic!("{stopped:?}")
     };
     let report = report.unwrap();
-    let lacks = "It lacks: the review under single faults, the verdict on held-out seeds.";
+    let lacks =
+        "Checks still to run: the review under single faults, the verdict on held-out seeds.";
     assert!(report.ends_with(lacks) && report.contains("error rate"), "{report}");
     assert!(std::fs::read_to_string(best).unwrap().contains(&format!("# {lacks}")));
     assert!(!out.join("best/recommended.toml").exists());

@@ -87,7 +87,7 @@ static RULES: [Rule; 4] = [
     Rule {
         criterion: CURABLE,
         replaces: &FIRST_ATTEMPTS,
-        because: "a crash loop, an outage or a replica that is held down strikes each new process too",
+        because: "a crash loop, an outage or a replica that is held down affects each new process too",
         cases: |run| {
             (
                 run.curable as usize,

@@ -51,7 +51,7 @@ impl Report<'_> {
     ) {
         let mut head = Vec::from_iter(first.iter().map(|name| name.to_string()));
         for target in &self.study.goals.targets {
-            head.extend(of_targets.iter().map(|name| name.replace('_', &plain(&target.name))));
+            head.extend(of_targets.iter().map(|name| name.replace('_', &plain(&target.label()))));
         }
         self.paragraph(table(head, rows).trim_end());
     }
@@ -118,7 +118,8 @@ pub(crate) fn write(folder: &Path, plan: &SearchPlan, study: &Study) -> Result<(
     if steps.is_empty() {
         return Ok(());
     }
-    let title = format!("{}: ablation of the gain in {}", plan.name(), study.goals.targets[0].name);
+    let title =
+        format!("{}: ablation of the gain in {}", plan.name(), study.goals.targets[0].label());
     let about = format!(
         "{} paired held-out seeds, 95 % intervals",
         study.baseline().measurements.len().min(SEEDS_MAX)

@@ -15,9 +15,9 @@ pub fn confirmed(confirmation: &Confirmation) -> String {
         return "Whether held-out seeds confirm the finalists is not known, since the baseline fails.".to_owned();
     }
     format!(
-        "{unconfirmed} of {finalists} finalists ({:.0} %) exceed their loss in the search by \
-         {:.0} % or more, each compared with the baseline on the same seeds ({} of the search, {} \
-         held out).",
+        "{unconfirmed} of {finalists} finalists ({:.0} %) do worse on held-out seeds than in the \
+         search, by {:.0} % or more. Each is compared with the baseline on the same seeds ({} of \
+         the search, {} held out).",
         100.0 * confirmation.share(),
         100.0 * UNCONFIRMED_FROM,
         seeds.0,
@@ -42,11 +42,7 @@ impl Report<'_> {
             fields
         };
         let rows = Vec::from_iter(self.study.references().iter().map(row));
-        self.table(
-            &["search", "trials"],
-            &["_", "the winner's loss is lower by"],
-            rows.into_iter(),
-        );
+        self.table(&["search", "trials"], &["_", "the winner improves it by"], rows.into_iter());
         self.paragraph(format!(
             "All methods have the same genes, search seeds, early stopping and verdict, and may \
              take as many trials as the search. Flipping switches one by one starts from the \
@@ -77,7 +73,8 @@ impl Report<'_> {
             "`{}` of the best of each generation, on the same {} held-out seeds under that \
              generation's conditions. The last column refers to the lowest loss, including that of \
              a fresh search of the same length. The verdict is about the last conditions.",
-            self.study.goals.targets[0].name, first.seeds
+            self.study.goals.targets[0].label(),
+            first.seeds
         ));
     }
 

@@ -5,7 +5,7 @@ use hms_results::markdown::{code, plain};
 use hms_study::outcomes::ranked;
 
 use super::{Report, UNCORRECTED, confirmed, gain, share};
-use crate::goals::Target;
+use crate::goals::{Target, label_of};
 use crate::stages::analysis::contenders::{Comparison, Contender};
 use crate::stages::analysis::{Analysis, Part};
 use crate::stages::answer::study::Study;
@@ -35,7 +35,7 @@ impl Report<'_> {
         let rows = Vec::from_iter(contenders.iter().map(row));
         let mut head = vec!["configuration".to_owned()];
         for target in &goals.targets {
-            head.extend([plain(&target.name), "the winner improves it by".to_owned()]);
+            head.extend([plain(&target.label()), "the winner improves it by".to_owned()]);
         }
         head.push("constraints".to_owned());
         let seeds = self.seeds.len();
@@ -51,7 +51,8 @@ impl Report<'_> {
         self.paragraph(crate::result::sections::table(head, rows.into_iter()).trim_end());
         self.paragraph(format!(
             "The winner is the row `{}`: the best configuration or, with several objectives, the \
-             best trade-off. An improvement is the share by which its loss is lower, seed by seed. \
+             best trade-off. An improvement is the share by which its loss (the objective as it is \
+             minimized) is lower, seed by seed. \
              The 95 % interval and p belong to one sign-flip test, with Holm's correction. A missed \
              constraint whose interval extends below 0 may be met on other seeds.",
             contenders[0].name
@@ -71,11 +72,11 @@ impl Report<'_> {
             let worse = ranked(losses.filter(|(_, old, new)| new > old), |(_, old, new)| new - old);
             let named = worse.iter().take(SEEDS_NAMED).map(|(seed, old, new)| {
                 let [old, new] = [*old, *new].map(four_digits_or_exponent);
-                format!("\n- `hms run SCENARIO --seed {seed}`: {new} instead of {old}")
+                format!("\n- `hms run SCENARIO --seed {seed}`: a loss of {new} instead of {old}")
             });
             self.paragraph(format!(
-                "The winner's loss in `{}` is higher than the baseline's on {} of {} seeds.{}",
-                target.name,
+                "The winner is worse than the baseline in `{}` on {} of {} seeds.{}",
+                target.label(),
                 worse.len(),
                 self.seeds.len(),
                 String::from_iter(named)
@@ -133,9 +134,12 @@ impl Report<'_> {
 
 fn formula(target: &Target) -> String {
     if target.definition().is_some() {
-        return format!("`{}`", target.name);
+        return format!("`{}`", target.label());
     }
-    let parts = target.parts.iter().map(|(figure, weight)| format!("{weight} × {}", figure.name));
+    let parts = target
+        .parts
+        .iter()
+        .map(|(figure, weight)| format!("{weight} × {}", label_of(&figure.name)));
     format!("`{}` = {}", target.name, Vec::from_iter(parts).join(" + "))
 }
 

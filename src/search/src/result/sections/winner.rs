@@ -41,9 +41,11 @@ impl Report<'_> {
             joint.len()
         ));
         let rows = single.iter().take(LISTED).map(|(changed, lost)| row(changed, lost));
-        self.table(&["parameter", "from", "to"], &["loss in _"], rows);
+        self.table(&["parameter", "from", "to"], &["worse in _ by"], rows);
         if *left_out > 0 {
-            self.paragraph(format!("The trials were too few to change {left_out} others alone."));
+            self.paragraph(format!(
+                "There were too few trials to vary {left_out} other parameters one at a time."
+            ));
         }
     }
 
@@ -55,8 +57,9 @@ impl Report<'_> {
             let end =
                 if found.effects.is_empty() { " no gene has a significant effect." } else { "" };
             self.paragraph(format!(
-                "`{}`, from {} individuals:{end}",
-                target.name, found.individuals
+                "`{}`, from {} candidates:{end}",
+                target.label(),
+                found.individuals
             ));
             let effects = found.effects.iter().map(|effect| {
                 let way = match effect.direction {
@@ -83,7 +86,7 @@ impl Report<'_> {
         }
         self.paragraph(
             "Method: first-order sensitivity of ranks from given data (Plischke et al. 2013), without \
-             the individuals in which a gene is inactive. Each gene or pair counts with what it \
+             the candidates in which a gene is inactive. Each gene or pair counts with what it \
              explains beyond those before it, and is listed if that exceeds all of 39 permutations, \
              which one in 40 does by chance. The result holds only where the search has been.",
         );

@@ -53,7 +53,7 @@ impl Stored {
         let mut differences = Vec::new();
         for (((scope, name), value), other) in values_of(&measured).iter().zip(written.values()) {
             if value != other {
-                differences.push(format!("{name} = {other} in place of {value} ({scope})"));
+                differences.push(format!("{name} = {other} instead of {value} ({scope})"));
             }
         }
         if differences.is_empty() {

@@ -61,7 +61,7 @@ impl OtherScenario {
                 format!("`{name}` {verb} worse than {against} in {}", setback.text())
             }
             None => format!(
-                "{}: {:.0} acknowledged entries are lost by run, with {against} {:.0}",
+                "{}: {:.0} acknowledged entries are lost per run, compared with {:.0} for {against}",
                 self.name, other.state_lost, self.baseline.state_lost
             ),
         })

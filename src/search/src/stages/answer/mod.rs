@@ -171,11 +171,11 @@ impl SearchResult {
         let has_replicas = second.is_some_and(|point| point.second_replicas.is_some());
         let otherwise = match second {
             Some(_) if has_replicas => "Take the second answer instead: more replicas do help.",
-            Some(_) => "Take the bolder answer only if you accept its price.",
+            Some(_) => "Take the second answer only if you accept its risk.",
             None if self.held_back.is_some() => {
-                "A limit has held back one that gains: keep your settings, or lift it."
+                "A better candidate exceeds a limit: keep your settings, or lift the limit."
             }
-            None if has_weak_points => "Mend the weak points instead.",
+            None if has_weak_points => "Fix the weak points instead.",
             None => KEEP,
         };
         let mut text = self.confirmation.conclusion(self.effort.candidates, otherwise);
@@ -362,7 +362,7 @@ impl SearchResult {
         // Without a winner, the bolder answer says the same.
         if self.front.iter().all(|point| point.setback.is_none()) || !self.changes.is_empty() {
             sections.push((
-                "Dropped or softened".to_owned(),
+                "Changes that were dropped or reduced".to_owned(),
                 self.dropped.iter().map(dropped).collect(),
             ));
         }
@@ -371,7 +371,7 @@ impl SearchResult {
             sections.push(("Assumed values on which the gain depends most".to_owned(), to_measure));
             let weak_points = family.weak_points.iter().map(|point| point.text.clone()).collect();
             sections.push((
-                "Weak points, whose remedies the gain above does not include".to_owned(),
+                "Weak points (the gain above does not include their fixes)".to_owned(),
                 weak_points,
             ));
         }
@@ -405,14 +405,17 @@ impl SearchResult {
         let chosen = self.front.iter().find(|point| point.chosen);
         let careful = chosen.map_or(&self.front_baseline, |chosen| &chosen.values).first()?;
         let gain = format!(
-            "It gains more: {} {} in place of {}, on validation seeds.",
+            "It gains more: {} {} instead of {}, on validation seeds.",
             objective.phrase(),
             objective.text(point.values[0]),
             objective.text(*careful)
         );
         let sentences = vec![gain, format!("But it is worse {}.", setback.text()), changes];
         Some((
-            format!("A bolder answer, which is not recommended (point {})", point.point),
+            format!(
+                "A second answer, which is riskier and not recommended (point {})",
+                point.point
+            ),
             sentences,
         ))
     }

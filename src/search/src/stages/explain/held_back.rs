@@ -38,7 +38,8 @@ impl HeldBack {
     pub fn section(&self) -> (String, Vec<String>) {
         let sentences = vec![
             format!(
-                "A candidate that has not met the checks for harm gives this on the search seeds: {}.",
+                "One candidate does better on the search seeds, but has not been checked for \
+                 harm: {}.",
                 self.figures.join("; ")
             ),
             format!("It exceeds a limit {}.", self.broken.text()),
@@ -134,7 +135,8 @@ impl Run<'_> {
             if may_repeat_more(inputs.stated_scenario(), inputs.stack(), &stack) {
                 "To lift the limit, use --allow-duplicate-writes.".to_owned()
             } else {
-                "It adds no retry of a write, but more writes meet those that you have.".to_owned()
+                "It adds no retry of a write, but your existing retries repeat more writes."
+                    .to_owned()
             }
         } else if limit.is_tradable() {
             let present = self.trials.criteria().objectives.iter().map(|present| present.key());

@@ -58,7 +58,7 @@ impl Run<'_> {
             run.explain_family(&mut confirmation)
         })?;
 
-        let second_answer = self.optionally("a bolder answer", Self::second_answer)?;
+        let second_answer = self.optionally("a riskier second answer", Self::second_answer)?;
         let front = self.points(second_answer.as_ref());
 
         let advised = if is_confirmed { self.winner().clone() } else { Changes::new() };
