@@ -324,3 +324,20 @@ fn an_exported_table_keeps_the_mode_and_the_link_of_its_file() {
     assert!(read(&bench, "private.csv").starts_with("run_id,"));
     assert_eq!(bench.path("private.csv").metadata().unwrap().permissions().mode() & 0o777, 0o600);
 }
+
+#[test]
+fn a_folder_repeats_its_search_in_another_and_stays_as_it_is_even_if_it_is_damaged() {
+    let bench = Bench::new();
+    bench.write("flaky.toml", FLAKY);
+    bench.hms(&SEARCH.split_whitespace().collect::<Vec<_>>()).ok();
+    fs::remove_file(bench.path("flaky.toml")).unwrap();
+    bench.write("out/answer.json", "{ cut");
+
+    bench.hms(&["evolve", "out", "--out", "out-again"]).ok();
+
+    let read = |file: &str| fs::read(bench.path(file)).unwrap();
+    assert_eq!(read("out/answer.json"), b"{ cut");
+    for file in ["best/recommended.toml", "verdict.parquet", "history.parquet"] {
+        assert_eq!(read(&format!("out/{file}")), read(&format!("out-again/{file}")), "{file}");
+    }
+}

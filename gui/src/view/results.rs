@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use hms_machine::format::compact;
 use hms_results::plots::Chart;
 use hms_search::charts::{Method, Searched, Together, spread};
 use hms_search::listing::{Listed, State};
@@ -301,12 +302,12 @@ impl Results {
         };
 
         let figure = |percent: &f64| {
-            format!("{} at {percent:.0} % of yours on held-out seeds", objective.phrase())
+            format!("{} at {} % of yours on held-out seeds", objective.phrase(), compact(*percent))
         };
         match &ranking[..] {
             [] => "None of these searches has ended.".to_owned(),
             [(name, percent)] => format!("{name}: {}.", figure(percent)),
-            [(name, percent), (second, next), ..] if percent.round() == next.round() => {
+            [(name, percent), (second, next), ..] if compact(*percent) == compact(*next) => {
                 format!("{name} and {second} are equal: {}.", figure(percent))
             }
             [(name, percent), (second, next), ..] => {
@@ -315,7 +316,8 @@ impl Results {
                 } else {
                     String::new()
                 };
-                format!("{name}: {}, against {next:.0} % for {second}.{wins}", figure(percent))
+                let next = compact(*next);
+                format!("{name}: {}, against {next} % for {second}.{wins}", figure(percent))
             }
         }
     }

@@ -206,7 +206,9 @@ fn values_ui(
         } else {
             curves::across_text(chart, across)
         };
-        ui.label(small(format!("{}: {at}", chart.across)));
+        if chart.scale_end.is_none_or(|end| across <= end) {
+            ui.label(small(format!("{}: {at}", chart.across)));
+        }
         for (curve, color, at) in found {
             let interval = curve.interval.get(at).filter(|[low, high]| low < high);
             let interval = interval.map_or_else(String::new, |[low, high]| {
@@ -234,7 +236,8 @@ fn point_at(curve: &ChartCurve, across: f64) -> Option<usize> {
 fn legend_ui(ui: &mut Ui, chart: &Chart, name: &str) -> Option<Chart> {
     let memory = ui.scope_id().with(("hidden curves", name));
     let mut hidden: BTreeSet<String> = ui.data(|data| data.get_temp(memory)).unwrap_or_default();
-    if chart.curves.len() > 1 {
+    // The name of a distribution has its counts.
+    if chart.curves.len() > 1 || chart.measurements.is_some() {
         let named = chart
             .curves
             .iter()

@@ -40,6 +40,7 @@ pub fn across_text(chart: &Chart, at: f64) -> String {
     match chart.ticks.get(at.round() as usize) {
         Some(tick) if is_of_setting => short_tick(tick).to_owned(),
         Some(tick) => tick.clone(),
+        None if chart.scale_end.is_some_and(|end| at > end) => String::new(),
         // Single precision drops the noise of a tick such as 3 times 0.1.
         None => (at as f32).to_string(),
     }

@@ -216,7 +216,7 @@ impl Watch<'_> {
                         &format!("Generation {generation}: {text}")
                     }
                     Phase::Starting(ref rules) => &format!(
-                        "Trying the rules by hand first, such as “{}”…",
+                        "Trying the reference policies first, such as “{}”…",
                         rules.iter().flatten().next().map_or("", String::as_str)
                     ),
                     Phase::Polishing => "Trying single changes of the best candidate…",

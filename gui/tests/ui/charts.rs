@@ -123,6 +123,11 @@ fn a_fault_that_never_ended_is_counted_in_curve_price_and_phases() {
     bench.get_by_label_contains("after 76 of 80 faults with your settings, and after 76 optimized");
 
     let search = bench.state().view.optimization.as_ref().unwrap();
+    let lines = &search.outcome.as_ref().unwrap().tables[0].lines;
+    let mean = lines.iter().find(|line| line.name == "time to restore service").unwrap();
+    assert!(mean.values.iter().all(|value| value.starts_with("≥ ")), "{mean:?}");
+    assert_eq!(mean.is_better, None);
+
     let bars = hms_search::charts::phases(search.recovery().unwrap()).unwrap().bars;
     assert_eq!(bars[1].0, "after (38 of 40 never restored)");
 

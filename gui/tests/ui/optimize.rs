@@ -241,7 +241,7 @@ fn a_search_shows_its_baseline_and_a_first_candidate_before_its_first_generation
     let has_tables = |app: &App| app.view.optimization.is_some();
     at_the_moment(&mut bench, has_tables, |bench| {
         let first = bench.state().view.optimization.clone().unwrap();
-        bench.get_by_label_contains("Trying the rules by hand first, such as “");
+        bench.get_by_label_contains("Trying the reference policies first, such as “");
         for chart in ["Convergence chart", "Evolution chart"] {
             bench.get_by_label(chart);
         }

@@ -74,10 +74,13 @@ pub(crate) fn assert_reads_like_a_paper(bench: &mut Bench) {
         }
         None => "fault that was tried is noticeably worse.".to_owned(),
     };
-    assert!(outcome.price.as_ref().is_some_and(|shown| shown.contains(&price)), "{price}");
+    let shown = outcome.price.as_ref().expect("it recommends changes");
+    let (_, rest) = shown.split_once(&price).unwrap_or_else(|| panic!("{shown}: {price}"));
+    let is_all_restored = search.recovery().expect("it has faults").optimized.censored() == 0;
+    assert_eq!(rest.is_empty(), is_all_restored, "{shown}");
 }
 
-fn opened(write: fn(&Path)) -> (tempfile::TempDir, Bench, PathBuf) {
+pub(crate) fn opened(write: fn(&Path)) -> (tempfile::TempDir, Bench, PathBuf) {
     let (folder, mut bench) = new_user();
     let search = folder.path().join("search");
     write(&search);
@@ -105,7 +108,7 @@ fn a_result_has_large_plots_below_the_sentences_of_its_report() {
 }
 
 /// A search of two objectives.
-fn front_into(folder: &Path) {
+pub(crate) fn front_into(folder: &Path) {
     let parent = tempfile::tempdir().expect("a temporary folder");
     search_into(&parent.path().join("first"));
     let mut launch =
@@ -182,7 +185,7 @@ fn the_command_and_the_form_are_those_of_the_folder_whichever_model_is_open() {
 
     bench.get_by_label("shop  ·  settings: mine");
     let line = copied_by(&mut bench, "Copy the command");
-    assert_eq!(line, format!("hms evolve {} --fresh", search.display()));
+    assert_eq!(line, format!("hms evolve {0} --out {0}-again", search.display()));
     let launch = Launch::read(&search).unwrap().unwrap();
     assert!(launch.plan().unwrap().is_in(&search));
 
@@ -253,6 +256,8 @@ fn a_damaged_folder_shows_what_can_be_read_and_names_the_file_that_cannot() {
         settle(&mut bench);
         bench.get_by_label_contains(&format!("{name} cannot be read: "));
         assert_eq!(parts.map(|part| bench.query_by_label(part).is_some()), remaining, "{name}");
+        let is_unknown = bench.query_by_label_contains("whether any fault takes longer").is_some();
+        assert_eq!(is_unknown, name == "recovery.json");
         for absent in ["PAR1", "Continue optimization"] {
             assert!(bench.query_by_label_contains(absent).is_none(), "{name}: {absent}");
         }

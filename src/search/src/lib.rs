@@ -85,7 +85,7 @@ pub use plan::error::SearchError;
 pub use plan::pace::{Estimate, rough_time};
 pub use plan::request::{Request, about_algorithm, algorithms};
 pub use rating::fate::{BrokenLimit, Failures};
-pub use rating::recovery::{FaultOrigin, Faults, Recovery};
+pub use rating::recovery::{FaultOrigin, Faults, Recovery, with_bounds};
 pub use result::about::{About, DATE_FILE};
 pub use result::files::{CANDIDATE, RESULT_FILE, WORST_FAULTS};
 pub use result::launch::Launch;

@@ -170,7 +170,7 @@ fn remarks_ui(
                 ui.label(format!("Constraint: {constraint}"));
             }
         }
-        ui.label(small("The folder has all inputs. This searches them again, in the same folder:"));
+        ui.label(small("This runs the search from the inputs in its folder, without your picks:"));
         ui.monospace(&line);
         if ui.link("Copy the command").clicked() {
             commands.push(Command::Copy(line));

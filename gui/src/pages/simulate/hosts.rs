@@ -147,7 +147,14 @@ pub(super) fn requests_of(run: &RunView, columns: usize) -> Chart {
         let points = run.column(column)?.visible(0.0, run.length(), columns);
         Some((name.to_owned(), points.into_iter().map(|[at, count]| [at, count / every]).collect()))
     };
-    chart(outcomes.into_iter().filter_map(curve).collect(), run.label.clone())
+    let chart = chart(outcomes.into_iter().filter_map(curve).collect(), run.label.clone());
+
+    // No figure counts the failures of this time.
+    let warmup = run.chronicle.picture.warmup;
+    if warmup == 0.0 {
+        return chart;
+    }
+    Chart { bands: vec![(0.0, warmup)], events: vec![(0.0, "warm-up".to_owned())], ..chart }
 }
 
 fn chart(curves: Vec<(String, Vec<[f64; 2]>)>, subtitle: String) -> Chart {

@@ -183,11 +183,15 @@ impl Experiments {
             }));
         }
 
+        let of_effects = |Plotted { chart, .. }: &Plotted| {
+            let (objective, _) = chart.title.rsplit_once(": ")?;
+            Some(format!("{objective}: {}", sample::sentence(chart)?))
+        };
         let effects = self
             .charts
             .first()
             .filter(|first| layout.design.is_some() && first.objective.is_none());
-        let found = effects.and_then(|plotted| sample::sentence(&plotted.chart)).or_else(|| {
+        let found = effects.and_then(of_effects).or_else(|| {
             self.measured.iter().find_map(|objective| {
                 let found =
                     fewer_mistakes(sweep, objective).or_else(|| rivals::sentence(sweep, objective));

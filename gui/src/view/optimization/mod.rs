@@ -147,12 +147,18 @@ impl Optimization {
         }
     }
 
-    /// The command that repeats the search from the inputs in its folder, or continues it.
+    /// The command that continues the search, or else repeats it from the inputs in its folder. That
+    /// leaves the folder as it is, with any pick of the user.
     pub fn command_line(&self) -> Option<String> {
         let folder = std::path::absolute(&self.search.folder).ok()?;
-        let is_stopped = self.outcome.is_none() && self.damage.is_empty();
-        let fresh = if is_stopped { "" } else { " --fresh" };
-        self.launch.as_ref().map(|_| format!("hms evolve {}{fresh}", quoted(&folder)))
+        self.launch.as_ref()?;
+        if self.outcome.is_none() && self.damage.is_empty() {
+            return Some(format!("hms evolve {}", quoted(&folder)));
+        }
+
+        let name = format!("{}-again", folder.file_name()?.display());
+        let out = folder.with_file_name(name);
+        Some(format!("hms evolve {} --out {}", quoted(&folder), quoted(&out)))
     }
 
     /// The result, if it recommends changes.
@@ -184,6 +190,10 @@ impl Optimization {
             ..ChartCurve::default()
         };
 
+        let remark = |([x, y], column): &([f64; 2], String)| {
+            ([across.factor * x, up.factor * y], format!("{}: at least", label(column)))
+        };
+
         let front = plane.front.iter().map(|dot| dot.at).collect();
         let others = [
             dots(self.baseline(), CurveRole::Baseline, plane.baseline.into_iter().collect()),
@@ -197,6 +207,7 @@ impl Optimization {
             across: across.axis_name.clone(),
             up: up.axis_name.clone(),
             curves,
+            remarks: plane.bounds.iter().map(remark).collect(),
             ..Chart::default()
         }
     }

@@ -3,7 +3,7 @@
 use hms_machine::format::counted;
 use hms_search::folder::{Family, StoredResult};
 use hms_search::summary::{Gain, Rated, Summary};
-use hms_search::{Figures, Finding, RECOMMENDED, Recovery, StressTest, Verdict, percent};
+use hms_search::{Figures, Finding, RECOMMENDED, StressTest, Verdict, percent, with_bounds};
 
 use super::{axis, label, value_text};
 use crate::figures::NOTHING;
@@ -144,14 +144,19 @@ impl Outcome {
     }
 }
 
-/// All sentences of the report on the price, and on the faults that never ended.
+/// All sentences of the report on the price, and on the faults that the changes leave unrestored.
 fn price(result: &StoredResult) -> String {
     let mut sentences = result.prices();
+    let Some(recovery) = &result.recovery else {
+        sentences.push("The folder does not say whether any fault takes longer.".to_owned());
+        return format!("Price: {}", sentences.join(" "));
+    };
+
     if sentences.is_empty() {
         let other = if result.verdict.warnings.is_empty() { "" } else { " other" };
         sentences.push(format!("No{other} fault that was tried is noticeably worse."));
     }
-    sentences.extend(result.recovery.as_ref().and_then(Recovery::unrestored_text));
+    sentences.extend(recovery.unrestored_text().filter(|_| recovery.optimized.censored() > 0));
     format!("Price: {}", sentences.join(" "))
 }
 
@@ -164,6 +169,14 @@ impl Line {
     fn measured(name: String, values: [String; 2], gain: Option<Gain>) -> Line {
         let is_better = gain.filter(|gain| gain.shown).map(|gain| gain.share > 0.0);
         Line { name, values, gain: gain.map_or_else(String::new, gain_text), is_better }
+    }
+
+    /// The same of values that may be lower `bounds`. The smaller one could then be the greater, so
+    /// that has no color.
+    fn bounded(self, values: [f64; 2], bounds: [bool; 2]) -> Line {
+        let is_open = bounds[usize::from(values[1] < values[0])];
+        let is_better = self.is_better.filter(|_| !is_open);
+        Line { values: with_bounds(self.values, bounds), is_better, ..self }
     }
 }
 
@@ -190,7 +203,8 @@ fn gains_and_costs(result: &StoredResult, search: &Search) -> Table {
         let gain =
             interval.map(|of| Gain { share: of.estimate, low: of.low, high: of.high, shown });
         let (name, text) = axis(search, measured.objective.column());
-        lines.push(Line::measured(name, [measured.baseline, measured.optimized].map(text), gain));
+        let values = [measured.baseline, measured.optimized];
+        lines.push(Line::measured(name, values.map(text), gain).bounded(values, measured.censored));
     }
     let comparison = result.in_scenario();
     for (kind, read) in Figures::GAINS_AND_COSTS {
@@ -206,7 +220,9 @@ fn gains_and_costs(result: &StoredResult, search: &Search) -> Table {
             let shown = interval.low > 0.0 || interval.high < 0.0;
             Gain { share: interval.estimate, low: interval.low, high: interval.high, shown }
         });
-        lines.push(Line::measured(name, <[f64; 2]>::from(values).map(text), gain));
+        let values = <[f64; 2]>::from(values);
+        let bounds = result.recovery.as_ref().map_or([false; 2], |times| times.bounds_of(kind));
+        lines.push(Line::measured(name, values.map(text), gain).bounded(values, bounds));
     }
     Table { title: "Gains and costs", lines }
 }

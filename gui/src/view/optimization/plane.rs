@@ -40,6 +40,8 @@ pub struct Plane {
     pub baseline: Option<[f64; 2]>,
     /// The candidate that was chosen.
     pub chosen: Option<[f64; 2]>,
+    /// The points with a figure that is only a lower bound, each with the column of that figure.
+    pub bounds: Vec<([f64; 2], String)>,
 }
 
 impl Plane {
@@ -60,6 +62,7 @@ impl Plane {
             front: Vec::new(),
             baseline: None,
             chosen: None,
+            bounds: Vec::new(),
         };
         match result {
             Some(result) => plane.add_points(result, [next, place]),
@@ -86,6 +89,16 @@ impl Plane {
         self.baseline = at(&findings.front_baseline);
         let chosen = findings.front.iter().find(|point| point.chosen);
         self.chosen = chosen.and_then(|point| at(&point.values));
+
+        let points = findings.front.iter().map(|point| (&point.values, &point.bounds));
+        for (values, bounds) in
+            points.chain([(&findings.front_baseline, &findings.front_baseline_bounds)])
+        {
+            for (place, column) in [(across, &self.across), (up, &self.up)] {
+                let point = at(values).filter(|_| bounds.contains(&place));
+                self.bounds.extend(point.map(|point| (point, column.clone())));
+            }
+        }
     }
 
     /// A search without a result has no points to confirm, and no baseline on these seeds.

@@ -55,15 +55,6 @@ pub(super) fn is_parameter(name: &str) -> bool {
     name.contains('.') && !name.contains(' ')
 }
 
-/// The name of a column with its unit: `detection_p99 (s)`.
-pub fn title(columns: &Columns, name: &str) -> String {
-    match columns.notes.get(name).map(|note| note.unit.as_str()) {
-        Some("" | "count") | None => name.to_owned(),
-        Some("1/(node h)") => format!("{name} (per node-hour)"),
-        Some(unit) => format!("{name} ({unit})"),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use hms_results::Note;
@@ -103,17 +94,6 @@ mod tests {
             is_maximised("goodput")
                 && is_maximised("quantile(0.95, goodput)")
                 && !is_maximised("cvar(0.9, cost)")
-        );
-    }
-
-    #[test]
-    fn a_column_is_read_with_its_unit() {
-        let mut columns = Columns::default();
-        let note = Note { unit: "s".to_owned(), help: "How long.".to_owned(), role: None };
-        columns.notes.insert("detection_p99".to_owned(), note);
-        assert_eq!(
-            (title(&columns, "detection_p99").as_str(), title(&columns, "id").as_str()),
-            ("detection_p99 (s)", "id")
         );
     }
 }

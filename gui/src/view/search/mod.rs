@@ -14,7 +14,7 @@ use hms_search::folder::{self, with_overrides};
 use hms_search::summary::Summary;
 use hms_stack::{Configuration, Value};
 
-pub use columns::{is_constraint, is_maximised, title};
+pub use columns::{is_constraint, is_maximised};
 pub use front::front;
 pub use stored::Winner;
 pub use turns::Turn;

@@ -74,7 +74,7 @@ For a campaign that lists `algorithms`:
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
-    /// A scenario or an optimization campaign: a file, or a built-in name. The folder of a search continues it.
+    /// A scenario or an optimization campaign: a file, or a built-in name. The folder of a search continues it, or with --out repeats it.
     #[arg(value_name = "SCENARIO", value_hint = clap::ValueHint::FilePath)]
     campaign: PathBuf,
     /// The baseline stack; default: the scenario's.
@@ -118,9 +118,9 @@ pub(crate) struct Arguments {
         "baselines", "dry_run", "pilot", "full_size",
     ])]
     point: Option<usize>,
-    /// Trial budget of a scenario's search.
+    /// Trial budget of the generations of a scenario's search.
     ///
-    /// The trials that stress, choose and confirm its winner do not count. Default: 2000 with
+    /// The trials that polish, check and confirm its winner come on top. Default: 2000 with
     /// episodes, otherwise 700 to 2400, by the number of settings.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     trials: Option<u64>,
@@ -321,10 +321,9 @@ fn print_stored_answer(folder: &Path) -> Result<(), Failure> {
     output::print_json(&answer)
 }
 
-/// Continues the search in a folder, with the inputs that it has stored.
+/// Continues the search in a folder, or repeats it in another, with the inputs that it has stored.
 fn go_on(arguments: &Arguments, launch: &Launch) -> Result<(), Failure> {
     let flags = [
-        ("--out", arguments.out.is_some()),
         ("--dry-run", arguments.dry_run),
         ("--full-size", arguments.full_size),
         ("--no-stress", arguments.no_stress),
@@ -336,9 +335,10 @@ fn go_on(arguments: &Arguments, launch: &Launch) -> Result<(), Failure> {
     reject_flags(&[&flags[..], &arguments.flags_of_scenarios()].concat(), why)?;
 
     let folder = &arguments.campaign;
-    let has_work = arguments.fresh || arguments.pilot || arguments.analysis().is_some();
-    let result = StoredResult::read(folder).map_err(SearchError::from)?;
-    if let Some(result) = result.filter(|_| !has_work) {
+    let is_repeated = arguments.fresh || arguments.out.is_some();
+    let has_work = is_repeated || arguments.pilot || arguments.analysis().is_some();
+    let result = if is_repeated { Ok(None) } else { StoredResult::read(folder) };
+    if let Some(result) = result.map_err(SearchError::from)?.filter(|_| !has_work) {
         if arguments.json {
             return print_stored_answer(folder);
         }
@@ -349,8 +349,9 @@ fn go_on(arguments: &Arguments, launch: &Launch) -> Result<(), Failure> {
         ));
     }
 
-    let out = Some(arguments.campaign.clone());
-    let arguments = &Arguments { out, resume: !arguments.fresh, ..arguments.clone() };
+    let out = Some(arguments.out.as_ref().unwrap_or(folder).clone());
+    let resume = arguments.resume || !is_repeated;
+    let arguments = &Arguments { out, resume, ..arguments.clone() };
     let plan = launch.plan()?;
     match plan.compared() {
         Some(compared) => algorithms::run(arguments, &plan, compared.searches(), &compared.text()),

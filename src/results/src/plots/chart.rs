@@ -23,6 +23,8 @@ pub struct Chart {
     /// Places on the horizontal axis at which something happened, from left to right. Each gets a
     /// thin line, and its text if there is room.
     pub events: Vec<(f64, String)>,
+    /// Where the horizontal axis stops counting, if some points stand beyond that only to have room.
+    pub scale_end: Option<f64>,
     /// The labels of the horizontal positions 0, 1 and so on, if these stand for something else.
     pub ticks: Vec<String>,
     /// Whether equal distances on the horizontal axis are equal ratios.

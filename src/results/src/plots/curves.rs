@@ -168,12 +168,13 @@ fn horizontal_axis(
         return (scale, NamedTicks::new(&chart.ticks, width, theme.small()));
     }
 
-    let (scale, ticks) = if chart.is_logarithmic && low > 0.0 {
+    let (scale, mut ticks) = if chart.is_logarithmic && low > 0.0 {
         (Scale::Log { low, high }, numbered_log_ticks(low, high))
     } else {
         let scale = Scale::Linear { low, high };
         (scale, scale.ticks(((width / TICK_PITCH) as usize).clamp(2, 10)))
     };
+    ticks.retain(|tick| chart.scale_end.is_none_or(|end| tick.value <= end));
     (scale, NamedTicks { ticks, key: Vec::new() })
 }
 

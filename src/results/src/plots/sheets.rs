@@ -31,10 +31,17 @@ impl Chart {
         } else {
             sheet.texts(across, positions.map(|position| self.ticks.get(position.round() as usize)))
         };
-        sheet
+        let mut sheet = sheet
             .numbers(up, points().map(|(curve, at)| Some(curve.points[at][1])))
             .numbers("low", points().map(|(curve, at)| Some(curve.interval.get(at)?[0])))
-            .numbers("high", points().map(|(curve, at)| Some(curve.interval.get(at)?[1])))
+            .numbers("high", points().map(|(curve, at)| Some(curve.interval.get(at)?[1])));
+        if self.curves.iter().any(|curve| !curve.interval_across.is_empty()) {
+            for (end, name) in ["x low", "x high"].into_iter().enumerate() {
+                let ends = points().map(|(curve, at)| Some(curve.interval_across.get(at)?[end]));
+                sheet = sheet.numbers(name, ends);
+            }
+        }
+        sheet
     }
 }
 

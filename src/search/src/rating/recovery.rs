@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use hms_machine::Seed;
 use hms_machine::statistics::average;
 use hms_study::units::time_text;
-use hms_trial::Restoration;
+use hms_trial::{ObjectiveKind, Restoration};
 use serde::{Deserialize, Serialize};
 
 /// The file that holds a [`Recovery`].
@@ -93,7 +93,20 @@ impl Recovery {
     /// The same in the words of the report.
     pub fn price_text(&self, name: &str) -> Option<String> {
         let [before, after] = self.price(name)?.map(time_text);
+        let bounds = self.of(name).bounds_of(ObjectiveKind::RestoreMean);
+        let [before, after] = with_bounds([before, after], bounds);
         Some(format!("Mean time to restore service ({name}): {before} → {after}."))
+    }
+
+    /// Whether a figure is only a lower bound, before and after: a mean is one if any of its faults
+    /// has outlasted its run.
+    pub fn bounds_of(&self, figure: ObjectiveKind) -> [bool; 2] {
+        let is_bound = |fault: &Times| match figure {
+            ObjectiveKind::RestoreMean => fault.is_censored,
+            ObjectiveKind::DetectionMean => fault.is_undetected,
+            _ => false,
+        };
+        [&self.baseline, &self.optimized].map(|faults| faults.0.iter().any(is_bound))
     }
 
     /// Says after how many faults service was never restored, if there are any.
@@ -218,6 +231,11 @@ impl Faults {
         };
         names.into_iter().map(|(name, all)| (name.to_owned(), means(&all))).collect()
     }
+}
+
+/// Marks those of two values that are only lower bounds.
+pub fn with_bounds(texts: [String; 2], bounds: [bool; 2]) -> [String; 2] {
+    [0, 1].map(|side| format!("{}{}", if bounds[side] { "≥ " } else { "" }, texts[side]))
 }
 
 /// The distribution function of times, each with whether it is censored.

@@ -125,6 +125,9 @@ pub struct Findings {
     /// The baseline's objectives on the seeds of the front.
     #[serde(default)]
     pub front_baseline: Vec<f64>,
+    /// The positions of those that are only lower bounds.
+    #[serde(default)]
+    pub front_baseline_bounds: Vec<usize>,
     /// The changes of the chosen point that the user has left out.
     #[serde(default)]
     pub left_out: Vec<StoredChange>,

@@ -171,6 +171,8 @@ pub(super) fn chart(
         across: "trials".to_owned(),
         up,
         curves,
+        bands: (end > last).then_some((last, (HELD_OUT_AT + 0.02) * last)).into_iter().collect(),
+        scale_end: Some(last),
         measurements: Some(sheet),
         ..Chart::default()
     };

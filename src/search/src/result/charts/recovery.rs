@@ -68,7 +68,7 @@ impl Time {
     pub fn chart_of_run(self, run: &str, settings: &str, faults: &Faults) -> Option<Chart> {
         let alone = Recovery { baseline: Faults::default(), optimized: faults.clone() };
         let chart = distribution(&[(settings, 0, &alone)], self)?;
-        Some(Chart { subtitle: format!("The faults of {run}"), ..chart })
+        Some(Chart { subtitle: format!("The faults of {run}, with the 95 % band"), ..chart })
     }
 
     /// For how many of some faults it has ended, and its mean; `None` if none of them has it.
@@ -127,7 +127,7 @@ fn distribution(sides: &[Side<'_>], time: Time) -> Option<Chart> {
     }
     // An axis that ended with the highest curve would make that look complete.
     curves.extend((!is_complete).then(|| ChartCurve {
-        name: "all faults".to_owned(),
+        name: "100 %, for scale".to_owned(),
         points: vec![[0.0, 100.0], [longest, 100.0]],
         color: Some(CEILING_COLOR),
         ..ChartCurve::default()
@@ -171,7 +171,7 @@ pub(super) fn by_fault(sides: &[Side<'_>], time: Time) -> Vec<OfFault> {
         let is_slower = time == Time::Restore && price.is_some();
         let remark = if is_slower { ", slower" } else { "" };
         let means = format!("{} → {}{remark}", before?, after?);
-        chart.subtitle = format!("Mean: {means}. {}", chart.subtitle);
+        chart.subtitle = format!("Mean per fault: {means}. {}", chart.subtitle);
         if let Some(name) = name.as_ref().filter(|_| has_several) {
             chart.title += &format!(" ({name})");
         }

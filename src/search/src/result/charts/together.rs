@@ -167,6 +167,7 @@ impl Together {
             across: "trials".to_owned(),
             up: relative_name(objective),
             bands: Vec::from_iter((end > last).then_some((last.midpoint(WINNER_UNTIL * last), end))),
+            scale_end: Some(last),
             curves,
             measurements: Some(sheet(objective, methods)),
             ..Chart::default()

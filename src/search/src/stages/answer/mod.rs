@@ -13,6 +13,7 @@ use hms_machine::format::compact;
 use hms_settings::System;
 use hms_study::outcomes::Setback;
 use hms_study::units::{percent, time_text};
+use hms_trial::ObjectiveKind;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -34,7 +35,7 @@ use crate::plan::conditions::Condition;
 use crate::plan::request::Request;
 use crate::plan::tolerance::Tolerance;
 use crate::rating::fate::Failures;
-use crate::rating::recovery::Recovery;
+use crate::rating::recovery::{Recovery, with_bounds};
 
 /// Wasted work that exceeds the error rate by this much looks like a mistake, and gets a note.
 const WASTE_SURPRISING: f64 = 0.25;
@@ -267,16 +268,27 @@ impl SearchResult {
             cost(Constraint::Replicas),
         ]);
         let Some((before, after)) = baseline.healing.zip(optimized.healing) else { return rows };
-        for (label, times) in [
-            ("mean time to restore service", before.time_to_restore.zip(after.time_to_restore)),
-            ("mean time to detect", before.time_to_detect.zip(after.time_to_detect)),
+        for (label, kind, times) in [
+            (
+                "mean time to restore service",
+                ObjectiveKind::RestoreMean,
+                before.time_to_restore.zip(after.time_to_restore),
+            ),
+            (
+                "mean time to detect",
+                ObjectiveKind::DetectionMean,
+                before.time_to_detect.zip(after.time_to_detect),
+            ),
             (
                 "mean time to suspect a crashed host",
+                ObjectiveKind::SuspicionMean,
                 before.time_to_suspect.zip(after.time_to_suspect),
             ),
         ] {
             if let Some((before, after)) = times {
-                rows.push([label.to_owned(), time_text(before), time_text(after)]);
+                let texts = [before, after].map(time_text);
+                let [before, after] = with_bounds(texts, self.recovery.bounds_of(kind));
+                rows.push([label.to_owned(), before, after]);
             }
         }
         rows.extend([Constraint::FalseAlarms, Constraint::Recoveries].map(cost));

@@ -1,20 +1,24 @@
 //! A saved figure is the one on the screen, and its data are those of the stored tables.
 
+mod ink;
+mod pages;
+
 use std::fs;
 use std::path::Path;
 
+use egui::Rect;
 use egui::accesskit::Role;
-use egui::{Pos2, Rect, Shape, pos2};
 use egui_kittest::Harness;
 use egui_kittest::kittest::Queryable;
 use hms_lab::campaign_charts::{Axes, search_charts, sweep_charts_with};
 use hms_machine::format::compact;
 use hms_results::Columns;
 use hms_results::export::{Sheet, Values};
-use hms_results::plots::{CURVE_COLORS, Chart, Format, Tone, draw_chart};
+use hms_results::plots::{Chart, Format, Tone, draw_chart};
 use hms_study::campaign;
 use tempfile::TempDir;
 
+use self::ink::{Element, Ink};
 use crate::command::Command;
 use crate::ui::bench::{SCENARIO, click, folder, new_user, settle, type_into};
 use crate::ui::fresh::write_search;
@@ -22,132 +26,6 @@ use crate::ui::results::search_into;
 use crate::view::page::Tab;
 use crate::widgets::chart::{Shown, chart_ui};
 use crate::widgets::zoom::Zoom;
-
-/// What a picture has between its axes. Places are shares of these, from the top left.
-#[derive(Debug, Default)]
-struct Ink {
-    dots: Vec<Pos2>,
-    /// The pieces of lines and bars.
-    strokes: Vec<[Pos2; 2]>,
-    /// The corners of bands and cells.
-    corners: Vec<Pos2>,
-}
-
-impl Ink {
-    /// What a frame has painted within some `axes`.
-    fn of_screen(shapes: impl Iterator<Item = Shape>, axes: Rect) -> Ink {
-        let share = |at: Pos2| ((at - axes.min) / axes.size()).to_pos2();
-        let mut ink = Ink::default();
-        for shape in shapes {
-            match shape {
-                Shape::Circle(dot) => ink.dots.push(share(dot.center)),
-                // The grid is one point wide.
-                Shape::LineSegment { points, stroke } if stroke.width > 1.0 => {
-                    ink.strokes.push(points.map(share));
-                }
-                Shape::Path(line) => {
-                    ink.strokes.extend(line.points.array_windows().map(|ends| ends.map(share)));
-                }
-                // The screen clips the cells of a heat map.
-                Shape::Mesh(mesh) => {
-                    ink.corners.extend(mesh.vertices.iter().map(|at| share(axes.clamp(at.pos))));
-                }
-                _ => {}
-            }
-        }
-        ink
-    }
-
-    /// What an SVG file has in the colours of data, or as cells if it `is_map`.
-    fn of_file(svg: &str, is_map: bool) -> Ink {
-        let elements = |tag: &str| -> Vec<Element<'_>> {
-            svg.lines().filter(|line| line.starts_with(&format!("<{tag} "))).map(Element).collect()
-        };
-        let mut ink = Ink::default();
-
-        if is_map {
-            // After the background come the cells, and then the 64 shades of the scale.
-            let rectangles = elements("rect");
-            let cells = &rectangles[1..rectangles.len() - 64];
-            ink.corners = cells.iter().flat_map(Element::corners).collect();
-            let axes = Rect::from_points(&ink.corners);
-            ink.corners.iter_mut().for_each(|at| *at = ((*at - axes.min) / axes.size()).to_pos2());
-            return ink;
-        }
-
-        let (lines, frame): (Vec<_>, Vec<_>) =
-            elements("polyline").into_iter().partition(|line| line.is_data("stroke"));
-        let axes = Rect::from_points(&frame.last().expect("it has a frame").points());
-        let share = |at: Pos2| ((at - axes.min) / axes.size()).to_pos2();
-        // The legend lies below.
-        let is_within = |at: &Pos2| at.y < 1.01;
-
-        for line in lines {
-            let pieces = line.points();
-            let pieces = pieces.array_windows().map(|ends| ends.map(share));
-            ink.strokes.extend(pieces.filter(|[from, _]| is_within(from)));
-        }
-        let circles = elements("circle");
-        ink.dots.extend(circles.iter().map(|dot| share(pos2(dot.number("cx"), dot.number("cy")))));
-        for area in elements("polygon") {
-            if area.number("opacity") < 1.0 {
-                ink.corners.extend(area.points().into_iter().map(share));
-            } else {
-                ink.dots.push(share(Rect::from_points(&area.points()).center()));
-            }
-        }
-        ink.dots.retain(is_within);
-        ink
-    }
-
-    /// A place at which this has a mark, and `other` none of its kind.
-    fn missing_in(&self, other: &Ink) -> Option<Pos2> {
-        // The gap between two dashes, as a share of the shorter axis.
-        const NEAR: f32 = 0.022;
-        let is_among = |at: &Pos2, places: &[Pos2]| places.iter().any(|to| at.distance(*to) < 0.01);
-        let is_on = |at: &Pos2, [from, to]: &[Pos2; 2]| {
-            let way = (*at - *from).dot(*to - *from) / (*to - *from).length_sq().max(1e-12);
-            at.distance(from.lerp(*to, way.clamp(0.0, 1.0))) < NEAR
-        };
-
-        let dots = self.dots.iter().filter(|at| !is_among(at, &other.dots));
-        let corners = self.corners.iter().filter(|at| !is_among(at, &other.corners));
-        // A piece without length leaves no ink.
-        let pieces = self.strokes.iter().filter(|[from, to]| from.distance(*to) > 0.001);
-        let along = pieces.flat_map(|[from, to]| [*from, from.lerp(*to, 0.5), *to]);
-        let mut strokes = along.filter(|at| !other.strokes.iter().any(|piece| is_on(at, piece)));
-        dots.chain(corners).copied().next().or_else(|| strokes.next())
-    }
-}
-
-/// A line of an SVG file.
-struct Element<'a>(&'a str);
-
-impl Element<'_> {
-    fn text(&self, name: &str) -> &str {
-        let (_, rest) = self.0.split_once(&format!(" {name}=\"")).expect("it has that attribute");
-        rest.split('"').next().unwrap_or_default()
-    }
-
-    fn number(&self, name: &str) -> f32 {
-        self.text(name).parse().expect("it is a number")
-    }
-
-    fn is_data(&self, name: &str) -> bool {
-        let hex = |[red, green, blue]: &[u8; 3]| format!("#{red:02X}{green:02X}{blue:02X}");
-        CURVE_COLORS.iter().any(|color| hex(color) == self.text(name))
-    }
-
-    fn points(&self) -> Vec<Pos2> {
-        let numbers = self.text("points").split([' ', ',']).filter_map(|text| text.parse().ok());
-        numbers.collect::<Vec<f32>>().as_chunks().0.iter().map(|[x, y]| pos2(*x, *y)).collect()
-    }
-
-    fn corners(&self) -> [Pos2; 4] {
-        let [x, y, width, height] = ["x", "y", "width", "height"].map(|name| self.number(name));
-        [pos2(x, y), pos2(x + width, y), pos2(x, y + height), pos2(x + width, y + height)]
-    }
-}
 
 /// What a chart alone in a window has reported.
 struct Drawn {
@@ -197,11 +75,8 @@ fn assert_saved_as_shown(name: &str, chart: &Chart) {
         let svg = String::from_utf8(draw_chart(&saved, Format::Svg, Tone::Light)).expect("text");
         let file = Ink::of_file(&svg, chart.map.is_some());
 
-        let count = screen.dots.len() + screen.strokes.len() + screen.corners.len();
-        assert!(count > 0 || zoom.0.is_some(), "{name} is empty");
-        assert_eq!(file.dots.len(), screen.dots.len(), "{name} {zoom:?}");
-        assert_eq!(file.missing_in(&screen), None, "only in the file of {name} {zoom:?}");
-        assert_eq!(screen.missing_in(&file), None, "only on the screen of {name} {zoom:?}");
+        assert!(!screen.is_empty() || zoom.0.is_some(), "{name} is empty");
+        screen.assert_is_in(&file, &format!("{name} {zoom:?}"));
     }
 }
 
@@ -297,6 +172,12 @@ fn every_chart_of_a_grid_is_saved_as_shown_with_the_stored_means() {
             let shares = in_order(shares.map(|share| share.clamp(0.0, 100.0)));
             assert_eq!(saved_numbers(&chart.sheet(), heading), shares, "{across} {column}");
         }
+    }
+
+    let against_itself = chart_of(&sweep, [Some("error_rate"); 2]).sheet();
+    for end in ["low", "high"] {
+        let across = saved_numbers(&against_itself, &format!("x {end}"));
+        assert_eq!(across, saved_numbers(&against_itself, end));
     }
 }
 
