@@ -10,6 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import hms
+
 import shops
 
 SIZES = [3, 30]
@@ -38,8 +39,8 @@ CALLS: dict[str, Callable[[], object]] = {
     "sweep": lambda: hms.sweep("sweep.toml", "python/sweep"),
     "charts": lambda: hms.Results("python/search").charts(),
 }
-# A review that finds harm, or cannot judge all of a change, has done its work too.
-REVIEWED = {7, 8}
+# A review that finds harm has done its work too.
+HARM = 7
 
 
 def write_inputs(number: int, services: int) -> None:
@@ -57,7 +58,7 @@ def time_command(program: str, line: str) -> float:
     """The seconds of one line."""
     began = time.perf_counter()
     ended = subprocess.run([program, *line.split()], check=False, capture_output=True, text=True)
-    if ended.returncode not in {0, *REVIEWED}:
+    if ended.returncode not in {0, HARM}:
         raise SystemExit(f"hms {line}: {ended.stderr}")
     return time.perf_counter() - began
 
