@@ -83,10 +83,12 @@ pub fn draw(
     }
 
     let mut taken = Vec::new();
+    if !has_legend || !chart.remarks.is_empty() {
+        taken.extend(chart.curves.iter().flat_map(|curve| covered(&scatter, curve)));
+    }
     if !has_legend {
         let has_several =
             chart.curves.iter().filter(|curve| curve.role == CurveRole::Data).count() > 1;
-        taken.extend(chart.curves.iter().flat_map(|curve| covered(&scatter, curve)));
         for (curve, color) in chart.curves.iter().zip(colors).rev() {
             // Dots in the color of a line have its name.
             let is_named = !(curve.dots && curve.color.is_some());
@@ -126,7 +128,8 @@ fn draw_events(ui: &Ui, scatter: &Scatter, chart: &Chart) {
 
 /// The places that a curve covers, and that no name may hide.
 fn covered(scatter: &Scatter, curve: &ChartCurve) -> Vec<Rect> {
-    let line = scatter.line(&curve.points);
+    let place = |point: &[f64; 2]| scatter.position(*point);
+    let line: Vec<Pos2> = curve.points.iter().map(place).collect();
     if curve.dots {
         return line.iter().map(|dot| Rect::from_center_size(*dot, vec2(10.0, 10.0))).collect();
     }

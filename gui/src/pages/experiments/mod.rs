@@ -20,7 +20,9 @@ use crate::view::View;
 use crate::view::draft::quoted;
 use crate::view::experiment::{Experiments, Plotted, STUDIES, baseline_of, name_of, row_values};
 use crate::view::optimization::rough_time;
-use crate::widgets::card::{button, card, columns, note, primary, region, split_left};
+use crate::widgets::card::{
+    BUTTON_HEIGHT, button, card, columns, note, primary, region, split_left,
+};
 use crate::widgets::chart::{Frame, Shown, chart_ui};
 use crate::widgets::table::{heading, table};
 
@@ -45,7 +47,8 @@ impl ExperimentsPage {
         self.table.take_if(|_| state.sweep().is_none());
 
         let (words, corner) = area.split_left_right_at_x(area.right() - BUTTONS_WIDTH);
-        let layout = Layout::right_to_left(Align::Min);
+        let layout = Layout::right_to_left(Align::Center);
+        let corner = corner.with_max_y(corner.top() + BUTTON_HEIGHT);
         let corner = UiBuilder::new().max_rect(corner).layout(layout);
         buttons_ui(&mut ui.new_child(corner), state, commands);
         let rest = area.with_min_y(headline(ui, words, &sentence(state)).top());
@@ -98,6 +101,7 @@ impl ExperimentsPage {
             }
         });
 
+        ui.add_space(GAP / 2.0);
         let main = ui.available_rect_before_wrap();
         if let Some(objective) = self.table.clone() {
             self.table_ui(&mut card(ui, main, "table"), sweep, &objective, commands);
@@ -106,12 +110,11 @@ impl ExperimentsPage {
         }
     }
 
-    /// The first chart has a row of its own, and the others stand in pairs.
+    /// The charts stand in pairs.
     fn charts_ui(&mut self, ui: &mut Ui, state: &Experiments, commands: &mut Vec<Command>) {
-        let rows =
-            Vec::from_iter(std::iter::once(&state.charts[..1]).chain(state.charts[1..].chunks(2)));
-        // A third row peeps in, to show that the page scrolls.
-        let height = ((ui.available_height() + GAP) / (rows.len() as f32).min(2.15) - GAP).floor();
+        let rows: Vec<&[Plotted]> = state.charts.chunks(2).collect();
+        // A second row peeps in, to show that the page scrolls.
+        let height = ((ui.available_height() + GAP) / (rows.len() as f32).min(1.2) - GAP).floor();
         ui.spacing_mut().item_spacing.y = GAP;
         let count = rows.len();
         let mut show = |ui: &mut Ui, visible: Range<usize>| {
@@ -128,7 +131,7 @@ impl ExperimentsPage {
                 }
             }
         };
-        if count > 2 {
+        if count > 1 {
             ScrollArea::vertical().auto_shrink(false).show_rows(ui, height, count, show);
         } else {
             show(ui, 0..count);

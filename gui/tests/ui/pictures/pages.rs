@@ -52,6 +52,7 @@ fn four_clicks_evolve_the_self_healing_cluster_and_explain_a_fault() {
     record_generations(&mut bench);
     settle(&mut bench);
     picture(&mut bench, "optimize");
+    record(&mut bench, "evolution-99");
     for text in ["95 % CI −", "In operation: recovery", "(a host pauses)", "since it did harm when"]
     {
         assert!(bench.query_all_by_label_contains(text).next().is_some(), "{text}");
@@ -65,7 +66,6 @@ fn four_clicks_evolve_the_self_healing_cluster_and_explain_a_fault() {
     bench.run_steps(3);
     click(&mut bench, "Evolution");
     picture(&mut bench, "evolution");
-    record(&mut bench, "evolution-99");
     for link in ["Show the result", "Open one of: a host crashes"] {
         click(&mut bench, link);
     }

@@ -289,7 +289,8 @@ fn the_charts_of_a_run_have_every_row_of_its_tables_although_their_curves_are_th
 
 #[test]
 fn a_run_with_few_requests_has_a_row_for_each_window_and_its_faults_those_of_its_incidents() {
-    let scenario = crate::ui::results::SCENARIO.replace("warmup", "sample_every = \"250ms\", warmup");
+    let scenario =
+        crate::ui::results::SCENARIO.replace("warmup", "sample_every = \"250ms\", warmup");
     let (_folder, mut window, kept) = kept_run(&scenario);
     let length = window.bench.state().view.run().unwrap().window.expect("it has few requests");
 

@@ -280,7 +280,7 @@ fn held_out_dots(
 
 fn subtitle(search: Option<f64>, held_out: Option<f64>, has_winner: bool) -> String {
     let last =
-        if has_winner { "the last step is the winner" } else { "no candidate was kept in the end" };
+        if has_winner { "in the shade, the winner" } else { "no candidate was kept in the end" };
     let seeds = search.map_or_else(String::new, |count| format!(" {count}"));
     let lines = format!("Lines: the same{seeds} search seeds, with the 95 % interval");
     match held_out {

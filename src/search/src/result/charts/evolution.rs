@@ -251,7 +251,7 @@ impl Evolution {
         let [of_parents, of_unsafe, of_ancestry] = COLORS;
         let is_dropped = |child: &Individual| !child.is_parent() && !child.is_unsafe();
         let line_name = if is_crowded { "first parents" } else { "ancestry" };
-        let name = if candidate == self.leader { "best" } else { "selected" };
+        let name = if candidate == self.leader { "leads" } else { "selected" };
         let mut curves = vec![
             dots("dropped", CurveRole::Reference, those(is_dropped)),
             colored(
