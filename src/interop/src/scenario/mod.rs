@@ -169,7 +169,7 @@ pub fn import(
     narrow::ranges(&mut plan, model, options, settings, &mut notes);
     let scenario = write(&plan, &mut notes);
     let direct = direct::callees(model, &settings.systems, &joined, &mut notes);
-    let stack = stack::write(settings, &joined, &direct, &mut notes);
+    let stack = stack::write(settings, Some(plan.patience), &joined, &direct, &mut notes);
     notes.0.shared_sort_by_key(|note| (note.kind, note.place.is_some()));
     Ok(Import {
         scenario,

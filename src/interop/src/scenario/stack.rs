@@ -1,18 +1,21 @@
 //! Writes the baseline: the user's settings as a stack file.
 
+use hms_machine::Duration;
 use hms_machine::sorted::SortedMap;
 
 use super::join::Joined;
 use super::text::{self, Toml, quoted};
 use super::{Notes, direct};
-use crate::settings::{self, Baseline, Scope, Setting, System, SystemSettings, Value};
+use crate::settings::{self, Baseline, FOR_EVER, Scope, Setting, System, SystemSettings, Value};
 
 /// The system of an import without settings. Its defaults have no timeout and retry no error, so
 /// they leave the measured behaviour as it is, and a search has all usual settings to change.
 const ASSUMED_SYSTEM: System = System::Istio;
 
+/// `own_timeout` is that of the application, if the scenario has the same for every call.
 pub(super) fn write(
     settings: &SystemSettings,
+    own_timeout: Option<Duration>,
     joined: &Joined<'_>,
     direct_callees: &[&str],
     notes: &mut Notes,
@@ -51,10 +54,27 @@ pub(super) fn write(
             values.iter().for_each(|(key, stated)| out.set(key, value(stated)));
         }
     }
+    let has_routes =
+        settings.systems.iter().any(|system| matches!(system, System::Istio | System::GatewayApi));
     for (scope, settings) in overrides {
-        write_scope(&mut out, scope, settings, has_pool);
+        // An override cannot take the timeout of a wider one away. So a route without one names
+        // the application's, which it would have without that wider one.
+        let own = settings.get("timeout").filter(|timeout| has_routes && is_absent(timeout));
+        let own = own
+            .zip(own_timeout)
+            .map(|(none, time)| Setting { value: Value::Duration(time), ..(*none).clone() });
+        let mut settings = settings.clone();
+        settings.extend(own.as_ref().map(|timeout| ("timeout", timeout)));
+        write_scope(&mut out, scope, &settings, has_pool);
     }
     out.0
+}
+
+/// Whether a timeout of an operation only stands for the lack of one.
+fn is_absent(timeout: &Setting) -> bool {
+    matches!(timeout.scope, Scope::Calls { operation: Some(_), .. })
+        && timeout.place.is_none()
+        && timeout.value == Value::Duration(FOR_EVER)
 }
 
 fn write_scope(

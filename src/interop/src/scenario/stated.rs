@@ -132,7 +132,7 @@ pub fn read_arranged(
         listing: settings.listing.clone(),
         services: values,
         loads: read_values(&written, "[[load]]", &loads),
-        stack: stack::write(&settings, &joined, &direct, notes),
+        stack: stack::write(&settings, None, &joined, &direct, notes),
         coverage: settings.coverage.clone(),
         direct_callees: direct.into_iter().map(str::to_owned).collect(),
         is_related: !related.is_empty() || (foreign.is_empty() && !places.is_empty()),

@@ -53,6 +53,7 @@ pub use self::nginx::{
     is_snippet as is_nginx_snippet,
 };
 pub use self::pools::{HikariPool, Pool};
+pub(crate) use self::recorder::FOR_EVER;
 pub(crate) use self::spring::application_of;
 use self::unread::Unread;
 pub use self::unread::has_relevant_keys;

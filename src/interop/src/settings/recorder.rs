@@ -11,7 +11,7 @@ use crate::note::{Note, NoteKind};
 use crate::source::Place;
 
 /// The longest timeout of a stack file. It stands for none.
-pub(super) const FOR_EVER: Duration = Duration::from_secs(86_400);
+pub(crate) const FOR_EVER: Duration = Duration::from_secs(86_400);
 /// The shortest backoff of a stack file. It stands for none.
 pub(super) const AT_ONCE: Duration = Duration::from_micros(1);
 pub(super) const HOUR: Duration = Duration::from_secs(3_600);
