@@ -8,6 +8,7 @@
 //! | `results-3afab48b.tar.gz` | 3afab48b | the same three, a run with a script for every decision, and a search that was interrupted |
 //! | `results-8ab3d5af.tar.gz` | 8ab3d5af | the same three, the run with pushes and alerts; a bundle of the sweep, and a search that was interrupted |
 //! | `results-0.7.0.tar.gz` | 7b0c27d5 | the same three, a sampled sweep, and a comparison of methods with its searches |
+//! | `results-0.8.0.tar.gz` | c5fb20ab | the same three, a sampled sweep, and a run with a controller |
 //! | `haproxy-8ab3d5af.tar.gz` | 8ab3d5af | an import with its lock, and a search whose files and patch have another queue timeout than it measured; its log of trials is cut short |
 //! | `searches-76e678f1.tar.gz` | 76e678f1 | two searches of a scenario under Istio, which recommend retries |
 //! | `imports-33ff8902.tar.gz` | 33ff8902 | the tutorial's import with its lock, a review and a search of it, and a search with two objectives |
@@ -50,7 +51,7 @@ fn extracted(name: &str) -> Bench {
 }
 
 /// For each release, a folder to work in with the stored folder of this name.
-fn releases(name: &str) -> [Bench; 6] {
+fn releases(name: &str) -> [Bench; 7] {
     [
         stored(name),
         extracted("results-02af012d"),
@@ -58,6 +59,7 @@ fn releases(name: &str) -> [Bench; 6] {
         extracted("results-3afab48b"),
         extracted("results-8ab3d5af"),
         extracted("results-0.7.0"),
+        extracted("results-0.8.0"),
     ]
 }
 
@@ -95,6 +97,7 @@ fn a_stored_run_is_exported_with_columns_that_came_later_empty() {
         "5f1f16fc3d10bca9",
         "7fca41b9ac33a0ec",
         "8f96cd99d7262778",
+        "cdd7d4a14c12bc89",
     ]) {
         for table in ["runs", "loads", "latencies", "incidents", "series", "events"] {
             let text = bench.hms(&["export", "run", "--table", table]).ok().to_owned();
@@ -649,4 +652,19 @@ fn a_stored_comparison_of_methods_has_its_leaders_and_each_of_its_searches() {
     bench.hms(&["plot", search]).ok();
     assert!(bench.path(search).join("plots/diversity.svg").exists());
     json_of(&bench, &format!("run stalls.toml --stack {search} --out won"));
+}
+
+#[test]
+fn the_stored_tables_of_a_controller_of_trials_and_of_effects_have_their_rows() {
+    let bench = extracted("results-0.8.0");
+    for (folder, table, rows, part) in [
+        ("controlled", "control", 10, ",api,true,6.5,0.366970049,"),
+        ("controlled", "figures", 2, ",script.profit,3.57885"),
+        ("search", "trials", 40, ",held_out,baseline,"),
+        ("sample", "effects", 2, "scenario.fault[0].for,1.0,0.54469"),
+    ] {
+        let text = bench.hms(&["export", folder, "--table", table]).ok().to_owned();
+        assert!(text.lines().count() == rows + 1 && text.contains(part), "{table}: {text}");
+    }
+    bench.hms(&["plot", "controlled", "--kind", "control"]).ok();
 }

@@ -204,7 +204,7 @@ fn searches_of_every_release_are_listed_and_open() {
     settle(&mut bench);
 
     let listed = bench.state().view.results.listed.clone();
-    assert_eq!(listed.len(), 6);
+    assert_eq!(listed.len(), 7);
     assert!(listed.values().all(|search| matches!(search.state, State::Ended(_))), "{listed:#?}");
 
     // From the bottom up, since the form below the list covers its last rows once two are ticked.
