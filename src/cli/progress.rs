@@ -182,13 +182,29 @@ struct Stage {
     name: String,
     /// The trials of the stage so far.
     trials: u64,
-    /// When the search is expected to end; `None` while that is not known.
-    end: Option<WallInstant>,
+    /// `None` while the end of the search is not known.
+    countdown: Option<Countdown>,
+}
+
+/// The time that a search still needs.
+#[derive(Clone, Copy)]
+struct Countdown {
+    end: WallInstant,
+    /// What the stages after the present one need.
+    for_later: Duration,
+}
+
+impl Countdown {
+    /// A stage that takes longer than expected does not shorten the later ones.
+    fn left(self, now: WallInstant) -> Duration {
+        self.end.saturating_duration_since(now).max(self.for_later)
+    }
 }
 
 impl Stage {
     fn text(&self) -> String {
-        format!("{}, {} trials", self.name, grouped(self.trials))
+        let unit = if self.trials == 1 { "trial" } else { "trials" };
+        format!("{}, {} {unit}", self.name, grouped(self.trials))
     }
 }
 
@@ -198,7 +214,7 @@ impl SearchBar {
         let shown = !quiet && std::io::stderr().is_terminal();
         let target =
             if shown { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
-        let stage = Stage { name: "running your settings".to_owned(), trials: 0, end: None };
+        let stage = Stage { name: "running your settings".to_owned(), trials: 0, countdown: None };
         let bar = ProgressBar::with_draw_target(Some(STEPS), target)
             .with_style(style(Some(time_limit)))
             .with_prefix(visible(label).into_owned())
@@ -222,8 +238,8 @@ impl SearchBar {
         stage.trials += 1;
         self.bar.set_message(stage.text());
         self.lines.print_if_due(|| {
-            // A stage that takes longer than expected says nothing about the rest.
-            let left = stage.end.and_then(|end| end.checked_duration_since(WallInstant::now()));
+            let left = stage.countdown.map(|countdown| countdown.left(WallInstant::now()));
+            let left = left.filter(|left| !left.is_zero());
             let left = left.map(|left| format!("; about {} left", rough_time(left)));
             format!("{}: {}{}", self.bar.prefix(), stage.text(), left.unwrap_or_default())
         });
@@ -240,8 +256,9 @@ impl SearchBar {
         self.bar.set_position(progress.done);
         let end = WallInstant::now().checked_add(progress.time_left);
         let end = end.filter(|_| !progress.time_left.is_zero());
-        self.bar.set_style(match end {
-            Some(end) => style_with(move |_| end.saturating_duration_since(WallInstant::now())),
+        let countdown = end.map(|end| Countdown { end, for_later: progress.time_for_later });
+        self.bar.set_style(match countdown {
+            Some(countdown) => style_with(move |_| countdown.left(WallInstant::now())),
             None => style(Some(self.time_limit)),
         });
 
@@ -264,7 +281,7 @@ impl SearchBar {
 
         let mut stage = self.stage.lock().unwrap_or_else(PoisonError::into_inner);
         let trials = if stage.name == name { stage.trials } else { 0 };
-        *stage = Stage { name, trials, end };
+        *stage = Stage { name, trials, countdown };
         self.bar.set_message(stage.text());
     }
 
@@ -342,5 +359,21 @@ impl CountBar {
 impl Drop for CountBar {
     fn drop(&mut self) {
         self.0.finish_and_clear();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stage_that_overruns_leaves_the_time_of_the_later_ones_on_the_countdown() {
+        let minutes = Duration::from_mins;
+        let now = WallInstant::now();
+        let countdown = Countdown { end: now + minutes(10), for_later: minutes(8) };
+        assert_eq!(
+            [1, 9, 30].map(|past| countdown.left(now + minutes(past))),
+            [9, 8, 8].map(minutes)
+        );
     }
 }

@@ -134,8 +134,8 @@ fn head(outcome: &Outcome) -> Vec<String> {
     )];
     lines.extend(outcome.lock.iter().map(|lock| {
         format!(
-            "{} has hashes of your values, so its readers can test guesses. Secrets that HMS \
-             recognizes are left out.",
+            "{} has hashes of your values for `hms review`. Whoever reads it can guess short \
+             values; secrets that HMS recognizes are left out.",
             lock.display()
         )
     }));

@@ -309,7 +309,8 @@ fn places(
                 names.len()
             );
             return Err(Failure::Invalid(format!(
-                "{problem}: name a folder, or one picture: of a run with --kind, of a sweep with --y"
+                "{problem}: name a folder, or one picture: of a run with --kind, of a sweep with --y. \
+                 The pictures of a search need a folder"
             )));
         }
         if let Some(asked) = asked.filter(|asked| *asked != named) {

@@ -144,7 +144,14 @@ pub fn compare_variants(
     let compared = plan.compared().expect("the plan lists algorithms");
     let (expected, estimate) = cost_of_comparison(plan, workers_of(options))?;
     let (time_left, phase) = (estimate.time, Phase::Planned(estimate));
-    (options.show)(SearchProgress { phase, done: 0, expected, time_left, nothing_fails: false });
+    (options.show)(SearchProgress {
+        phase,
+        done: 0,
+        expected,
+        time_left,
+        time_for_later: Duration::ZERO,
+        nothing_fails: false,
+    });
 
     let search = |plan: &SearchPlan, out: &Path| {
         let goes_on = options.opening == Opening::Resume && plan.is_in(out);
@@ -284,6 +291,7 @@ fn announce(
             done: 0,
             expected: plan.expected_trials(),
             time_left: Duration::ZERO,
+            time_for_later: Duration::ZERO,
             nothing_fails: false,
         });
     }

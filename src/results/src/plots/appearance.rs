@@ -53,6 +53,11 @@ impl Appearance {
         worded
     }
 
+    /// The labels of the horizontal positions of a chart, with the chosen words.
+    pub(super) fn ticks(&self, chart: &super::Chart) -> Vec<String> {
+        chart.ticks.iter().map(|tick| self.wording(tick)).collect()
+    }
+
     /// The title and the subtitle of a picture whose own are these.
     pub(super) fn heading(&self, title: &str, subtitle: &str) -> [String; 2] {
         match self.title.as_deref() {

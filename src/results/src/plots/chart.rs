@@ -294,7 +294,8 @@ mod tests {
         let draw = |title: &str| {
             let renamed = vec![("other".to_owned(), "Kubernetes".to_owned())];
             let chosen = Appearance { title: Some(title.to_owned()), renamed, ..in_a_column() };
-            let chart = Chart { subtitle: "ten seeds".to_owned(), ..chart() };
+            let ticks = ["other", "b", "c", "d", "e"].map(str::to_owned).to_vec();
+            let chart = Chart { subtitle: "ten seeds".to_owned(), ticks, ..chart() };
             String::from_utf8(draw_chart(&chart, Format::Svg, chosen)).unwrap()
         };
 

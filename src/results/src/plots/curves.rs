@@ -165,7 +165,7 @@ fn horizontal_axis(
 ) -> (Scale, NamedTicks) {
     if !chart.ticks.is_empty() {
         let scale = Scale::of_positions(chart.ticks.len(), chart.window.map(|[ends, _]| ends));
-        return (scale, NamedTicks::new(&chart.ticks, width, theme.small()));
+        return (scale, NamedTicks::new(&theme.appearance.ticks(chart), width, theme.small()));
     }
 
     let (scale, mut ticks) = if chart.is_logarithmic && low > 0.0 {

@@ -40,7 +40,7 @@ pub(super) fn draw(chart: &Chart, map: &HeatMap, theme: &Theme, top: f64) -> Can
         up: Scale::of_positions(map.rows.len(), ends(1)),
     };
     let NamedTicks { ticks: columns, key } =
-        NamedTicks::new(&chart.ticks, panel.right - panel.left, theme.small());
+        NamedTicks::new(&theme.appearance.ticks(chart), panel.right - panel.left, theme.small());
     let foot = further_height(&columns, theme) + further_title_height(&chart.across, left, theme);
     let key_top = panel.bottom + 90.0 + foot;
     let height = key_top + key.len() as f64 * line_height(theme);

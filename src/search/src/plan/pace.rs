@@ -153,7 +153,7 @@ impl Pace {
         let cores = hms_machine::format::counted(workers, "core");
         let mut text = format!("This search takes about {} on {cores}.", rough_time(time));
         if plan.is_sliced() && limit.is_none() {
-            text += " A small gain takes longer to confirm.";
+            text += " A small gain takes longer to confirm; --minutes sets a limit.";
         }
 
         let is_long = time > LONG;

@@ -136,12 +136,14 @@ impl Run<'_> {
         let left =
             own.iter().sum::<u64>() + later.map(|later| self.plan.expected_in(later)).sum::<u64>();
         let pace = self.pace();
-        let time = pace.time_of(own).saturating_add(pace.time_after(self.plan, Some(self.share)));
+        let for_later = pace.time_after(self.plan, Some(self.share));
+        let limit = self.time_left().unwrap_or(Duration::MAX);
         SearchProgress {
             phase,
             done,
             expected: (done + left).min(self.plan.trials_max().unwrap_or(u64::MAX)),
-            time_left: time.min(self.time_left().unwrap_or(Duration::MAX)),
+            time_left: pace.time_of(own).saturating_add(for_later).min(limit),
+            time_for_later: for_later.min(limit),
             nothing_fails: false,
         }
     }

@@ -98,6 +98,8 @@ pub struct SearchProgress {
     pub expected: u64,
     /// About how long the rest takes; zero while that is not known.
     pub time_left: Duration,
+    /// The part of that time which later stages need, however long the present one takes.
+    pub time_for_later: Duration,
     /// Whether the error rate is an objective, but the baseline fails no request. Only the first
     /// generation says so.
     pub nothing_fails: bool,

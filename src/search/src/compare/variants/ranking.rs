@@ -164,8 +164,8 @@ impl Ranking {
         let mut notes = vec![
             format!(
                 "All winners ran the same {} fresh seeds, on which the baseline has {}. A loss is a \
-                 share of that, and at least 1 unless the winner is feasible: it keeps all constraints. \
-                 One that does not ranks behind those that do.",
+                 winner's figure divided by that. A winner that breaks a constraint counts as at \
+                 least 1, and ranks behind the feasible ones.",
                 self.fresh_seeds,
                 self.objective.text(self.baseline)
             ),
