@@ -134,9 +134,6 @@ fn a_time_limit_that_is_too_short_for_the_gate_is_refused_before_any_trial() {
     };
 
     let refusal = tune(&plan(), &options).unwrap_err();
-    let text = refusal.to_string();
-    let (_, advice) = text.split_once("give it at least --minutes ").expect(&text);
-    let minutes: f64 = advice.split(',').next().unwrap().parse().expect(&text);
-    assert!(minutes > 0.0, "{text}");
+    assert!(refusal.to_string().contains("give it at least --minutes 0."), "{refusal}");
     assert!(!out.exists());
 }
