@@ -75,13 +75,15 @@ fn main() {
     window.time("review", Command::Review(vec!["changed".into()]), is_reviewed);
 
     window.wait_for(Command::Go(Page::Optimize));
-    let has_ended = |view: &View| view.optimization.as_ref().is_some_and(|it| it.outcome.is_some());
+    let has_ended =
+        |view: &View| view.optimization.as_ref().is_some_and(|search| search.outcome.is_some());
     window.time("search", Command::Optimize, has_ended);
     window.time("export", Command::Go(Page::Export), |view| view.exported.is_some());
 
     window.wait_for(Command::Open("sweep.toml".into()));
     let run = Command::Experiment(ExperimentAction::Run);
-    window.time("sweep", run, |view| view.experiments.sweep().is_some_and(|it| it.is_complete));
+    window
+        .time("sweep", run, |view| view.experiments.sweep().is_some_and(|sweep| sweep.is_complete));
 
     window.time("charts", Command::Open("command/search".into()), has_ended);
 }

@@ -108,7 +108,8 @@ pub fn draw(
 }
 
 fn draw_events(ui: &Ui, scatter: &Scatter, chart: &Chart) {
-    let (painter, colors) = (ui.painter(), Colors::of(ui));
+    let painter = ui.painter();
+    let colors = Colors::of(ui);
     let mut free_from = scatter.plot.left();
     for (at, text) in &chart.events {
         let [share, _] = scatter.shares([*at, 0.0]);
