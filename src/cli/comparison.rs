@@ -9,6 +9,7 @@ use hms_evolve::proof::bootstrap::Interval;
 use hms_evolve::proof::{Estimate, Pooling};
 use hms_machine::format::{counted, decimals_for, four_digits, trim_zeros};
 use hms_study::campaign::{Campaign, Configuration, ConfigurationSummary, End, Overview, Summary};
+use hms_study::objectives::label_of;
 use hms_study::pooling::EPISODES_MIN;
 use hms_study::presets::objective;
 use hms_study::slos;
@@ -187,7 +188,7 @@ pub(crate) fn one_run(campaign: &Campaign, place: usize, end: Option<&End>) -> S
             for (definition, value) in DEFINITIONS.iter().zip(objectives) {
                 let value =
                     value.map_or_else(|| "–".to_owned(), |value| with_unit(value, definition.unit));
-                let _ = writeln!(text, "{:>22}  {value}", definition.name);
+                let _ = writeln!(text, "{:>22}  {value}", label_of(definition.name));
             }
             for (name, value) in further {
                 let _ = writeln!(text, "{name:>22}  {}", plain(*value));
@@ -220,7 +221,7 @@ fn side_by_side(campaign: &Campaign, summary: &Summary) -> String {
     let texts = head.len();
     head.extend(partial.then(|| "runs".to_owned()));
     head.extend(campaign.objectives.iter().map(heading));
-    head.extend(compares.then(|| format!("Δ {}", first.name)));
+    head.extend(compares.then(|| format!("Δ {}", label_of(&first.name))));
     // The scenario's SLOs are judged even if the campaign does not name them.
     let share_met = objective(slos::SHARE_MET).filter(|share_met| {
         summary.configurations.iter().any(|found| found.means[position(share_met)].is_some())
@@ -265,7 +266,7 @@ pub(crate) fn slo_verdict(share: Estimate) -> String {
 fn legend(campaign: &Campaign, summary: &Summary) -> String {
     let first = &campaign.objectives[0];
     let better = if first.maximise { "higher" } else { "lower" };
-    let mut text = format!("* best by {} ({better} is better)", first.name);
+    let mut text = format!("* best by {} ({better} is better)", label_of(&first.name));
     if (campaign.replicates as usize) < EPISODES_MIN && campaign.has_episodes() {
         let _ =
             write!(text, "; with episodes, an interval (±, 95 %) takes {EPISODES_MIN} replicates");
@@ -465,7 +466,7 @@ pub(crate) fn headed(objective: &Definition) -> String {
 pub(crate) fn heading(objective: &Figure) -> String {
     match objective.unit {
         Unit::Ratio | Unit::Seconds | Unit::Count | Unit::PerCall | Unit::ReplicaSeconds => {
-            objective.name.clone()
+            label_of(&objective.name).to_owned()
         }
         unit @ (Unit::PerSecond
         | Unit::PerNodeHour

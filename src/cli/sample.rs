@@ -3,6 +3,7 @@
 use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, Table};
 use hms_study::campaign::{Campaign, Design, Summary};
+use hms_study::objectives::label_of;
 use hms_study::sensitivity::{BLOCKS_MIN, Share};
 
 use crate::output;
@@ -35,22 +36,21 @@ pub(crate) fn importance(campaign: &Campaign, design: &Design, summary: &Summary
     };
     let mut text = String::new();
     for figure in &campaign.objectives {
+        let name = label_of(&figure.name);
         let found = design.importance(|at| summary.mean(at, &figure.name));
         let missing = design.missing(|at| summary.mean(at, &figure.name));
         if missing > 0 {
             let note = format!(
-                "{missing} of {} points have no value of {}, and their blocks are left out. In the rest, \
-                 the settings are no longer independent.",
-                design.counts().0,
-                figure.name
+                "{missing} of {} points have no value of {name}, and their blocks are left out. In the \
+                 rest, the settings are no longer independent.",
+                design.counts().0
             );
             text += &format!("{}\n", output::wrapped("", &note).trim_end());
         }
         if found.is_empty() {
             let note = format!(
-                "{}: the effects of {} cannot be measured, since it does not vary or fewer than \
+                "{name}: the effects of {} cannot be measured, since it does not vary or fewer than \
                  {BLOCKS_MIN} blocks have it at all their points.",
-                figure.name,
                 design.paths.join(", ")
             );
             text += &format!("{}\n\n", output::wrapped("", &note).trim_end());
@@ -58,7 +58,7 @@ pub(crate) fn importance(campaign: &Campaign, design: &Design, summary: &Summary
         }
 
         let mut table = Table::new();
-        let head = format!("effect on {}", figure.name);
+        let head = format!("effect on {name}");
         table.load_style(NOTHING).set_header([&head, "first-order", "total", "a higher value"]);
         for (path, found) in found {
             let way = match found.direction {

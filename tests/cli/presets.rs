@@ -75,7 +75,7 @@ fn the_table_says_which_default_will_hurt_and_is_the_same_on_any_number_of_threa
     let one = table("1");
     assert_eq!(one, table("2"));
     let text = one.join("\n");
-    for part in ["worse than the default in", "Δ client_loss", "(baseline)", "blind"] {
+    for part in ["worse than the default in", "Δ error_rate", "(baseline)", "blind"] {
         assert!(text.contains(part), "no `{part}` in:\n{text}");
     }
     let off = one.iter().find(|line| line.contains("  off  ")).unwrap_or_else(|| panic!("{text}"));

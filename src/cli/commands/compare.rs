@@ -12,6 +12,7 @@ use hms_lab::compare::paired::{self, Better, Compared, LEVEL, Side, SideError};
 use hms_lab::compare::{self, Event, Objectives, Outcome};
 use hms_machine::Seed;
 use hms_machine::format::counted;
+use hms_study::objectives::label_of;
 use hms_study::outcomes::Severity;
 use hms_study::presets::Preset;
 use hms_trial::Detail;
@@ -306,7 +307,7 @@ fn text(outcome: &Outcome) -> String {
             .objectives
             .iter()
             .filter(|compared| compared.better == wanted)
-            .map(|compared| compared.objective.name.as_str())
+            .map(|compared| label_of(&compared.objective.name))
             .collect();
         if names.is_empty() { "nothing".to_owned() } else { names.join(", ") }
     };

@@ -26,6 +26,11 @@ pub fn column_of(name: &str) -> &str {
     named(name).map_or(name, |definition| definition.name)
 }
 
+/// The name of a column in text for people.
+pub fn label_of(column: &str) -> &str {
+    if column == ObjectiveKind::ClientLoss.name() { "error_rate" } else { column }
+}
+
 /// The objective or the [further figure](Figure::further_named) of a name.
 pub fn figure(name: &str) -> Option<Figure> {
     named(name).map(Figure::from).or_else(|| Figure::further_named(name))

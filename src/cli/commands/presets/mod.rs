@@ -13,6 +13,7 @@ use hms_inputs::{Inputs, Paths};
 use hms_lab::compare::paired::{Better, Compared};
 use hms_lab::presets::{self, Event, Ranking, Size, chosen, compared_in};
 use hms_machine::Seed;
+use hms_study::objectives::label_of;
 use hms_study::presets::{
     DEFAULT, FALLBACKS, FIRST, Harm, OFF, Preset, PresetError, Ranked, asked, find_folder,
     load_files, objective, unique,
@@ -319,7 +320,7 @@ fn table(ranking: &Ranking) -> String {
     let fallbacks = objective(FALLBACKS).expect("objectives are defined");
     head.extend([
         "fallback\nresponses".to_owned(),
-        format!("Δ {}", ranking.objective.name),
+        format!("Δ {}", label_of(ranking.objective.name)),
         "worse than the default in".to_owned(),
     ]);
     table.load_style(NOTHING).set_header(head);
@@ -351,7 +352,7 @@ fn table(ranking: &Ranking) -> String {
         "best first by {} ({better} is better); ±: 95 % interval of the mean\nΔ and the last \
          column: difference to `{DEFAULT}` on the same seeds, with the 95 % interval of its test\n!: \
          significant (permutation test, p ≤ 0.05, corrected for {} comparisons){}",
-        ranking.objective.name,
+        label_of(ranking.objective.name),
         (ranking.presets.len() - 1) * shown.len(),
         if ranking.seeds.len() < ranking.seeds_needed() {
             format!(
@@ -374,7 +375,8 @@ fn harm(ranking: &Ranking) -> String {
     }
     let mut text = format!("\nLikely causes, from one more run on seed {}:\n", ranking.seeds[0].0);
     for (found, cause) in hurting {
-        let objectives: Vec<&str> = found.hurts.iter().map(|hurt| hurt.objective.name).collect();
+        let objectives: Vec<&str> =
+            found.hurts.iter().map(|hurt| label_of(hurt.objective.name)).collect();
         let why = cause.map_or_else(String::new, |cause| {
             let parameter =
                 cause.parameter.map_or_else(String::new, |parameter| format!(" ({parameter})"));
@@ -398,11 +400,12 @@ fn verdict(name: &str, found: &Ranked) -> String {
     if found.measured == 0 {
         return paint(Style::Bad, "every run failed");
     }
-    let shown = |hurt: &hms_study::presets::Hurt| match hurt.difference {
-        Some(found) => {
-            format!("{} {}", hurt.objective.name, difference_of(found, hurt.objective.unit))
+    let shown = |hurt: &hms_study::presets::Hurt| {
+        let name = label_of(hurt.objective.name);
+        match hurt.difference {
+            Some(found) => format!("{name} {}", difference_of(found, hurt.objective.unit)),
+            None => format!("{name} (no value)"),
         }
-        None => format!("{} (no value)", hurt.objective.name),
     };
     let all: Vec<String> = found.hurts.iter().map(shown).collect();
     match found.harm() {

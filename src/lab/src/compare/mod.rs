@@ -10,7 +10,7 @@ mod runs;
 use hms_inputs::{InputError, Inputs};
 use hms_machine::Seed;
 use hms_study::noticed::Noticed;
-use hms_study::objectives::{among, figure};
+use hms_study::objectives::{among, figure, label_of};
 use hms_study::outcomes::Setback;
 use hms_study::presets::{JUDGED, Preset, check};
 use hms_trial::{DEFINITIONS, Figure, ObjectiveKind};
@@ -133,7 +133,8 @@ impl Outcome {
     pub fn regressions(&self) -> Vec<&str> {
         let worse =
             self.comparison.objectives.iter().filter(|compared| compared.better == Better::First);
-        let mut names: Vec<&str> = worse.map(|compared| compared.objective.name.as_str()).collect();
+        let mut names: Vec<&str> =
+            worse.map(|compared| label_of(&compared.objective.name)).collect();
         if !self.has_default_objectives {
             return names;
         }

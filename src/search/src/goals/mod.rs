@@ -19,6 +19,7 @@ use hms_evolve::noise::objective::{Aggregate, ChanceConstraint};
 use hms_evolve::proof::bootstrap::Interval;
 use hms_evolve::run::Evaluation;
 use hms_machine::statistics::mean;
+use hms_study::objectives::label_of;
 use hms_study::outcomes::Reading;
 use hms_study::outcomes::difference::Question;
 use hms_study::pooling::{Observation, in_unit, loss, paired_values};
@@ -137,11 +138,6 @@ pub(crate) const DUPLICATES: &str = ObjectiveKind::DuplicateWrites.name();
 
 /// The unit of a [`Target::relative`] loss.
 pub(crate) const RELATIVE_UNIT: &str = "times the least known";
-
-/// The name of a column in text for people.
-pub(crate) fn label_of(column: &str) -> &str {
-    if column == CLIENTS { "error_rate" } else { column }
-}
 
 impl Target {
     /// A single objective.

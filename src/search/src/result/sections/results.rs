@@ -2,10 +2,11 @@
 
 use hms_machine::format::four_digits_or_exponent;
 use hms_results::markdown::{code, plain};
+use hms_study::objectives::label_of;
 use hms_study::outcomes::ranked;
 
 use super::{Report, UNCORRECTED, confirmed, gain, share};
-use crate::goals::{Target, label_of};
+use crate::goals::Target;
 use crate::stages::analysis::contenders::{Comparison, Contender};
 use crate::stages::analysis::{Analysis, Part};
 use crate::stages::answer::study::Study;
