@@ -26,19 +26,29 @@ use crate::work::{SearchOptions, Writing, analyze, check_workers, run_in, table}
 
 /// A limit that is too short is answered with one that leaves the generations room too.
 const LIMIT_SUGGESTED: f64 = 1.5;
+
 /// Runs a search. In a folder that holds the same search, trials that are known are not run again,
 /// and a point that the user has picked stays the result.
 ///
 /// # Errors
 /// [`SearchError`]; after [`EvolveError::Stopped`] the same call continues the search.
 pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResult, SearchError> {
+    tune_at(plan, options, Pace::measure)
+}
+
+/// The same, at the pace that `measure` gives for a plan and a number of workers.
+pub(crate) fn tune_at(
+    plan: &SearchPlan,
+    options: &SearchOptions<'_>,
+    measure: fn(&SearchPlan, usize) -> Pace,
+) -> Result<SearchResult, SearchError> {
     if plan.compared().is_some() {
         let refusal = "this campaign compares algorithms: run it with `hms evolve`";
         return Err(SearchError::Request(refusal.to_owned()));
     }
 
     let began = Instant::now();
-    let pace = announce(plan, options, began)?;
+    let pace = announce(plan, options, measure, began)?;
 
     // This check comes before the folder is made, so that a refusal leaves no empty one.
     if plan.method.needs_failures {
@@ -264,6 +274,7 @@ fn with_trials<T>(
 fn announce(
     plan: &SearchPlan,
     options: &SearchOptions<'_>,
+    measure: fn(&SearchPlan, usize) -> Pace,
     began: Instant,
 ) -> Result<Pace, SearchError> {
     let is_long = pace::is_worth_announcing(plan);
@@ -272,7 +283,7 @@ fn announce(
     }
 
     let workers = workers_of(options);
-    let pace = Pace::measure(plan, workers);
+    let pace = measure(plan, workers);
 
     // A search that is continued may have most of its trials already.
     let is_new = !options.out.join(TRIAL_LOG).exists();

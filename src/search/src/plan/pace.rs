@@ -27,7 +27,7 @@ const LATER_SHARE_MAX: f64 = 0.75;
 
 /// The seconds by which one more trial delays the search, at each of its sizes.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Pace([f64; 3]);
+pub(crate) struct Pace(pub(crate) [f64; 3]);
 
 /// How long a search will take.
 #[derive(Clone, Debug)]

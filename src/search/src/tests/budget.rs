@@ -11,7 +11,9 @@ use hms_study::outcomes::Table;
 use hms_trial::Detail;
 
 use crate::plan::budget::Share;
+use crate::plan::pace::Pace;
 use crate::rating::trials::Trials;
+use crate::run::tune_at;
 use crate::stages::{Run, Surroundings};
 use crate::storage::EvolveError;
 use crate::{Opening, Phase, Request, SearchError, SearchOptions, SearchPlan, tune};
@@ -133,7 +135,7 @@ fn a_time_limit_that_is_too_short_for_the_gate_is_refused_before_any_trial() {
         ..options(&out, &build)
     };
 
-    let refusal = tune(&plan(), &options).unwrap_err();
+    let refusal = tune_at(&plan(), &options, |_, _| Pace([0.01; 3])).unwrap_err();
     assert!(refusal.to_string().contains("give it at least --minutes 0."), "{refusal}");
     assert!(!out.exists());
 }
