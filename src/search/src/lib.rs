@@ -92,7 +92,7 @@ pub use result::launch::Launch;
 pub use result::recommendation::{Recommendation, Verdict};
 pub use result::sections::{confirmed, share};
 pub use result::{charts, folder, listing, summary};
-pub use run::{compare_variants, cost_of_comparison, tune};
+pub use run::{compare_variants, cores_for, cost_of_comparison, tune};
 pub use stages::analysis::contenders::{BASE, Contender, Role};
 pub use stages::analysis::pilot::{Advice, CLAIM, Pilot, pilot};
 pub use stages::answer::study::{BEST, RECOMMENDED, REPORT, SO_FAR, Study};

@@ -246,9 +246,13 @@ pub fn cost_of_comparison(
 
 /// The trials that run at a time.
 fn workers_of(options: &SearchOptions<'_>) -> usize {
+    options.workers.map_or_else(|| cores_for(options.jobs), Workers::slots)
+}
+
+/// The cores that so many jobs keep busy; 0 jobs take all.
+pub fn cores_for(jobs: usize) -> usize {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let threads = if options.jobs == 0 { cores } else { options.jobs.min(cores) };
-    options.workers.map_or(threads, Workers::slots)
+    if jobs == 0 { cores } else { jobs.min(cores) }
 }
 
 /// Does some work with the log of trials in a folder. Also returns how many ran, and how many were known.

@@ -28,7 +28,7 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     adjust(&mut problem, arguments)?;
     if arguments.dry_run {
         if plan.compared.is_some() {
-            let cores = std::thread::available_parallelism().map_or(1, usize::from);
+            let cores = hms_search::cores_for(arguments.jobs.map_or(0, usize::from));
             output::hint(&hms_search::cost_of_comparison(&problem, cores)?.1.text);
         }
         return dry_run(&plan, &problem, arguments);

@@ -313,7 +313,7 @@ fn load_rates(model: &Model, assumed: f64, options: &Options, notes: &mut Notes)
         notes.push(Note::new(NoteKind::Measured, text, None));
     } else if options.knows_sampling {
         notes.assumed(format!(
-            "the traces are {} % of all requests",
+            "the traces are {} % of all requests, as you have stated",
             number(100.0 * options.sampling)
         ));
     } else {

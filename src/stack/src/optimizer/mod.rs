@@ -45,8 +45,9 @@ parameters! {
     /// Parameters of continuous optimization.
     pub struct OptimizerConfiguration("optimizer") {
         enabled: bool = switch(false),
-            "While requests fail, the leader has better settings searched on a twin that replays \
-             what the nodes have seen, and rolls them out; switches `rollout` and `metrics` on.";
+            "While requests fail, the leader has better settings searched in a simulation that \
+             replays what the nodes have seen, and rolls them out; switches `rollout` and \
+             `metrics` on.";
         apply: bool = switch(true),
             "Rolls out what the planner proposes; off: advice mode, which only reports it.";
         scope: OptimizerScope = choice(OptimizerScope::NAMES, OptimizerScope::All.name()),
@@ -63,13 +64,13 @@ parameters! {
             "Greatest change of a parameter in one step, as a share of its range; of the \
              logarithmic range for times and counts.";
         gain: f64 = real(0.0, 1.0, 0.1),
-            "Share of the failed requests that a step must save on the twin.";
+            "Share of the failed requests that a step must save in the simulation.";
         population: u32 = integer(4, 100, 8),
             "Size of a generation of the planner: it tries 1.5 times as many mutants.";
         generations: u32 = integer(1, 100, 3),
             "Generations of the planner for one step.";
         horizon: Duration = duration(secs(1), mins(10), secs(15)),
-            "Simulated time for which the twin measures a candidate if it has no incidents to \
+            "Simulated time for which a candidate is measured if there are no incidents to \
              replay. Longer: smaller gains are found, and planning costs more.";
     }
 }
