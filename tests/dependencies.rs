@@ -346,6 +346,18 @@ fn what_the_command_is_built_from_is_not_built_again_for_the_wheel() {
 }
 
 #[test]
+#[ignore = "needs the crates that `--features pictures` downloads"]
+fn what_the_command_is_built_from_is_not_built_again_for_the_window() {
+    let command = built(&["--edges", "normal,build"]);
+    let release = ["--edges", "normal,build", "--features", "gui"];
+    for arguments in [&release[..], &["--workspace", "--features", "pictures"]] {
+        let with_window = built(arguments);
+        let again: Vec<&String> = command.difference(&with_window).collect();
+        assert!(again.is_empty(), "{arguments:?} turns on further features of: {again:#?}");
+    }
+}
+
+#[test]
 fn the_wheel_allows_only_the_minor_release_of_ray_that_is_tested() {
     let pinned = include_str!("../src/python/tests/requirements-ray.txt")
         .lines()
