@@ -3,6 +3,7 @@
 //! with those of the command and of Python.
 
 use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use hms_gui::app::{App, Options};
@@ -10,18 +11,28 @@ use hms_gui::command::{Command, ExperimentAction};
 use hms_gui::view::View;
 use hms_gui::view::page::{Page, Tab};
 
-/// The time between two frames.
+/// The least time between two frames.
 const FRAME: Duration = Duration::from_millis(16);
 
 struct Window {
     app: App,
     context: egui::Context,
+    opened: Instant,
+    /// When the app wants its next frame.
+    due: Arc<Mutex<Option<Instant>>>,
 }
 
 impl Window {
     fn new() -> Window {
         let options = Options { results: Some(PathBuf::from("app")), ..Options::default() };
-        Window { app: App::new(options), context: egui::Context::default() }
+        let context = egui::Context::default();
+        let due = Arc::new(Mutex::new(None));
+        let wanted = Arc::clone(&due);
+        context.set_request_repaint_callback(move |request| {
+            let mut wanted = wanted.lock().unwrap();
+            *wanted = Instant::now().checked_add(request.delay).into_iter().chain(*wanted).min();
+        });
+        Window { app: App::new(options), context, opened: Instant::now(), due }
     }
 
     /// Gives a command, and draws frames until all its work is done. Returns the seconds.
@@ -35,7 +46,7 @@ impl Window {
             let drafts = &self.app.view.drafts;
             if self.app.is_busy() || drafts.checked != Some(drafts.revision) {
                 calm_frames = 0;
-                std::thread::sleep(FRAME);
+                self.wait_until_due();
             } else {
                 calm_frames += 1;
             }
@@ -43,9 +54,18 @@ impl Window {
         began.elapsed().as_secs_f64()
     }
 
+    /// A window is drawn only when the app asks for it.
+    fn wait_until_due(&self) {
+        std::thread::sleep(FRAME);
+        while self.due.lock().unwrap().take_if(|due| *due <= Instant::now()).is_none() {
+            std::thread::sleep(FRAME);
+        }
+    }
+
     fn draw(&mut self) {
         let window = egui::Rect::from_min_size(egui::Pos2::ZERO, egui::vec2(1_280.0, 720.0));
-        let input = egui::RawInput { screen_rect: Some(window), ..egui::RawInput::default() };
+        let time = Some(self.opened.elapsed().as_secs_f64());
+        let input = egui::RawInput { screen_rect: Some(window), time, ..egui::RawInput::default() };
         let mut output = self.context.run_ui(input, |ui| self.app.frame(ui));
         // There is no graphics card to hand them to.
         output.textures_delta.clear();
