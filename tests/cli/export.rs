@@ -168,6 +168,26 @@ fn an_export_replaces_no_file_and_names_what_it_cannot_write() {
 }
 
 #[test]
+fn an_export_is_measured_again_only_if_a_setting_that_it_leaves_out_can_act() {
+    let bench = searched_haproxy();
+    let stored: serde_json::Value =
+        serde_json::from_str(&read(&bench, "evolved/recommendation.json")).unwrap();
+
+    for is_on in [false, true] {
+        let mut with_breaker = stored.clone();
+        with_breaker["changes"] = json!(format!(
+            "{}\n[[override]]\nbreaker.enabled = {is_on}\nbreaker.window_calls = 33\n",
+            stored["changes"].as_str().unwrap()
+        ));
+        bench.write("evolved/recommendation.json", &with_breaker.to_string());
+
+        let exported = hms(&bench, "export evolved --to haproxy --json").json();
+        assert!(exported["omitted"].to_string().contains("breaker.window_calls"), "{exported}");
+        assert_eq!(exported["remeasured"], is_on);
+    }
+}
+
+#[test]
 fn all_kinds_of_a_method_get_its_change_and_the_verdict_is_measured_for_that() {
     let bench = Bench::new();
     let mut spans = "trace_id,span_id,parent_id,service,name,start_ms,duration_ms\n".to_owned();

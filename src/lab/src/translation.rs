@@ -23,6 +23,7 @@ use hms_scenario::model::{CallPolicy, Scenario};
 use hms_scenario::quantity::Time;
 use hms_search::Recommendation;
 use hms_settings::effects::OF_BACKOFF;
+use hms_settings::effects::dependencies::switch_of;
 use hms_stack::{Configuration, Value};
 use hms_trial::genes::unseen_load::UnseenLoad;
 use hms_trial::settings::{
@@ -115,7 +116,7 @@ impl Translation {
             for key in &keys {
                 let value_in = |stack| effective(inputs.stated_scenario(), stack, place, key);
                 let wanted = value_in(&recommended);
-                let is_idle = |stack| needs_a_retry(inputs.stated_scenario(), stack, place, key);
+                let is_idle = |stack| !can_act(inputs.stated_scenario(), stack, place, key);
                 if value_in(&stack) == wanted || (is_idle(&stack) && is_idle(&recommended)) {
                     continue;
                 }
@@ -157,11 +158,18 @@ impl Translation {
     }
 }
 
-/// Whether a key only says when or how to retry, at a call that has one attempt.
-fn needs_a_retry(scenario: &Scenario, stack: &Configuration, place: &Scope, key: &str) -> bool {
+/// Whether a key can act in a place: its component is on, and a key that only says when or how to
+/// retry has a second attempt.
+fn can_act(scenario: &Scenario, stack: &Configuration, place: &Scope, key: &str) -> bool {
+    let value_of = |key: &str| effective(scenario, stack, place, key);
+    let switch = switch_of(key);
+    if key != switch && value_of(&switch) == Some(Value::Switch(false)) {
+        return false;
+    }
+
     let is_condition = ["retry.errors", "retry.unavailable"].contains(&key);
-    (is_condition || OF_BACKOFF.contains(&key))
-        && effective(scenario, stack, place, "retry.attempts") == Some(Value::Integer(1))
+    let needs_a_retry = is_condition || OF_BACKOFF.contains(&key);
+    !needs_a_retry || value_of("retry.attempts") != Some(Value::Integer(1))
 }
 
 /// The changes of a recommendation, as some files can take them.
