@@ -30,6 +30,10 @@ use hms_trial::settings::{
     Scope, effective, reads_left_out, repeated_writes, tunable, with_setting,
 };
 
+/// While one of these is off, no parameter of its component acts. That does not hold for every
+/// switch: without `retry.enabled`, for example, the caller retries by itself.
+const GOVERNING_SWITCHES: [&str; 3] = ["breaker.enabled", "hedge.enabled", "outlier.enabled"];
+
 /// A scenario and its baseline for the exporters.
 pub(crate) struct Translation {
     baseline: Vec<Setting>,
@@ -163,7 +167,8 @@ impl Translation {
 fn can_act(scenario: &Scenario, stack: &Configuration, place: &Scope, key: &str) -> bool {
     let value_of = |key: &str| effective(scenario, stack, place, key);
     let switch = switch_of(key);
-    if key != switch && value_of(&switch) == Some(Value::Switch(false)) {
+    let is_governed = key != switch && GOVERNING_SWITCHES.contains(&switch.as_str());
+    if is_governed && value_of(&switch) == Some(Value::Switch(false)) {
         return false;
     }
 
@@ -372,4 +377,27 @@ pub(crate) fn describe(setting: &Setting) -> String {
         real::Value::Choice(name) => name.clone(),
     };
     format!("{place}: {} = {value}", setting.key)
+}
+
+#[cfg(test)]
+mod tests {
+    use hms_inputs::Texts;
+    use hms_machine::Seed;
+    use hms_trial::Detail;
+
+    use super::*;
+
+    #[test]
+    fn the_attempts_of_a_caller_that_retries_by_itself_can_act() {
+        let scenario = "version = 1\nname = 'shop'\nrun = { duration = '10s' }\n\
+            cluster = { nodes = 3 }\nservice = [{ name = 'web', wait = '20ms' }]\n\
+            load = [{ service = 'web', arrivals = '8/s' }]";
+        let stack = "retry.enabled = false\noutlier.enabled = false";
+        let texts = Texts { scenario: scenario.into(), files: Vec::new(), stack: stack.into() };
+        let inputs = Inputs::from_texts(texts, Seed(1), Detail::Changes).unwrap();
+
+        let acts = |key| can_act(inputs.scenario(), inputs.stack(), &Scope::ALL_CALLS, key);
+        let keys = ["retry.attempts", "outlier.enabled", "outlier.consecutive"];
+        assert_eq!(keys.map(acts), [true, true, false]);
+    }
 }

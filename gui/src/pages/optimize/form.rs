@@ -76,7 +76,7 @@ impl Form {
     fn constraints_ui(&mut self, ui: &mut Ui, request: &mut Request) {
         let heading = ui.heading("Constraints");
         let mut text = self.typed.take().unwrap_or_else(|| request.constraints.join("; "));
-        let field = TextEdit::singleline(&mut text).hint_text("such as client_loss <= 0.04");
+        let field = TextEdit::singleline(&mut text).hint_text("such as error_rate <= 0.04");
         let field = ui.add(field.desired_width(f32::INFINITY)).labelled_by(heading.id);
         ui.label(small(
             "A candidate that keeps them beats any that does not. Separate several by “;”. With \

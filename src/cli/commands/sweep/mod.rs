@@ -10,6 +10,7 @@ use hms_lab::folders::FolderKind;
 use hms_lab::sweep::{self, Event, Outcome, Shortfall};
 use hms_study::campaign::distributed::Slice;
 use hms_study::campaign::{self, Campaign, End, Snapshot};
+use hms_study::objectives::label_of;
 
 use crate::built_in::{self, Kind};
 use crate::failure::Failure;
@@ -270,7 +271,7 @@ fn useful_next(campaign: &Campaign, outcome: &Outcome, arguments: &Arguments) ->
 
     // The sweep ranks by its first objective, so the test is of that one too.
     let objective = (campaign.objectives.first())
-        .map(|figure| format!(" --objective {}", quoted(&figure.name)))
+        .map(|figure| format!(" --objective {}", quoted(label_of(&figure.name))))
         .unwrap_or_default();
 
     let with_baseline = |place: &usize| Some((summary.configurations[*place].baseline?, *place));

@@ -1,9 +1,10 @@
 //! Measures a scenario without its faults, as traces would.
 
 use std::sync::Arc;
-use std::thread;
+use std::{panic, thread};
 
 use hms_inputs::Inputs;
+use hms_inputs::cost::check_memory;
 use hms_interop::model::Figures;
 use hms_machine::{CallOutcome, Duration, Instant, Seed};
 use hms_search::cores_for;
@@ -64,13 +65,18 @@ pub(super) fn simulate(
         Tally::of_run(&trial, stop)
     };
     let enough = (REQUESTS_FACTOR * traced).clamp(1, REQUESTS_ENOUGH);
+    let jobs = (2..=cores_for(0)).rfind(|jobs| check_memory(inputs, *jobs).is_ok()).unwrap_or(1);
+
     let mut tally = run(0)?;
     while tally.missing_runs(enough) > 0 {
-        let at_once = tally.missing_runs(enough).min(cores_for(0) as u64);
+        let at_once = tally.missing_runs(enough).min(jobs as u64);
         let numbers = tally.runs..tally.runs + at_once;
         let ended: Vec<Result<Tally, RunError>> = thread::scope(|scope| {
             let threads: Vec<_> = numbers.map(|number| scope.spawn(move || run(number))).collect();
-            threads.into_iter().map(|thread| thread.join().expect("no run panics")).collect()
+            threads
+                .into_iter()
+                .map(|thread| thread.join().unwrap_or_else(|cause| panic::resume_unwind(cause)))
+                .collect()
         });
         // A run beyond the last needed one is dropped, so that the number of cores changes nothing.
         for next in ended {
