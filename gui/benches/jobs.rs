@@ -3,9 +3,10 @@
 //! with those of the command and of Python.
 
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use egui::mutex::Mutex;
 use hms_gui::app::{App, Options};
 use hms_gui::command::{Command, ExperimentAction};
 use hms_gui::view::View;
@@ -29,7 +30,7 @@ impl Window {
         let due = Arc::new(Mutex::new(None));
         let wanted = Arc::clone(&due);
         context.set_request_repaint_callback(move |request| {
-            let mut wanted = wanted.lock().unwrap();
+            let mut wanted = wanted.lock();
             *wanted = Instant::now().checked_add(request.delay).into_iter().chain(*wanted).min();
         });
         Window { app: App::new(options), context, opened: Instant::now(), due }
@@ -57,7 +58,7 @@ impl Window {
     /// A window is drawn only when the app asks for it.
     fn wait_until_due(&self) {
         std::thread::sleep(FRAME);
-        while self.due.lock().unwrap().take_if(|due| *due <= Instant::now()).is_none() {
+        while self.due.lock().take_if(|due| *due <= Instant::now()).is_none() {
             std::thread::sleep(FRAME);
         }
     }

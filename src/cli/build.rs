@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 // Only here for its features; see Cargo.toml.
-use syn as _;
+use {either as _, memchr as _, syn as _};
 
 fn main() {
     println!("cargo:rerun-if-changed=src/cli/build.rs");
