@@ -162,8 +162,8 @@ impl Translation {
     }
 }
 
-/// Whether a key can act in a place: its component is on, and a key that only says when or how to
-/// retry has a second attempt.
+/// Whether a key can act in a place: no governing switch turns it off, and a key that only says
+/// when or how to retry has a second attempt.
 fn can_act(scenario: &Scenario, stack: &Configuration, place: &Scope, key: &str) -> bool {
     let value_of = |key: &str| effective(scenario, stack, place, key);
     let switch = switch_of(key);
