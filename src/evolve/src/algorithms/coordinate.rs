@@ -44,6 +44,8 @@ pub struct CoordinateSearch<S> {
 const WHOLE: usize = 60;
 /// ... and of the polish.
 const POLISH: usize = 14;
+/// The most evaluations that a [`CoordinateSearch`] spends before it turns to the next coordinate.
+pub const EVALUATIONS_PER_COORDINATE: usize = WHOLE + POLISH;
 
 impl<S: Reals> CoordinateSearch<S> {
     /// A search from a random point.

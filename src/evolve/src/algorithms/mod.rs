@@ -31,7 +31,7 @@ mod strategy;
 #[cfg(test)]
 mod tests;
 
-pub use coordinate::CoordinateSearch;
+pub use coordinate::{CoordinateSearch, EVALUATIONS_PER_COORDINATE};
 pub use covariance::{CovarianceAdaptation, Restarts};
 pub use crowding::DeterministicCrowding;
 pub use decomposition::{Decomposition, Scalarization};

@@ -38,6 +38,13 @@ fn every_algorithm_completes_its_generations_and_only_the_default_is_guided() {
 }
 
 #[test]
+fn a_search_along_coordinates_fills_small_generations() {
+    let small = "algorithm = 'coordinates'\npopulation = 4\ngenerations = 6";
+    let effort = Bench::new(CAMPAIGN).search(&[("population = 6\ngenerations = 3", small)]).effort;
+    assert!(effort.generations == 6 && effort.candidates >= 24, "{effort:?}");
+}
+
+#[test]
 fn a_result_comes_with_that_of_the_baseline_on_the_same_seed() {
     let bench = Bench::new(&CAMPAIGN.replace("overhead_cpu <= 0.5", "stack_messages <= base"));
     let campaign = bench.campaign();

@@ -4,13 +4,14 @@
 //! divide that coordinate into equal parts.
 
 use hms_evolve::Rng;
-use hms_evolve::algorithms::{Algorithm, Origin};
+use hms_evolve::algorithms::{Algorithm, EVALUATIONS_PER_COORDINATE, Origin};
 use hms_evolve::genome::record::{Domain, Scale};
 use hms_evolve::genome::{self, Record};
 use hms_evolve::scores::Measured;
 use hms_stack::Value;
 
 use super::algorithm::{Design, SearchAlgorithm, design, operator_name};
+use crate::campaign::file::AlgorithmName;
 use crate::campaign::operators::Addition;
 use crate::genes::space::{Changes, Gene, Space};
 use crate::plan::SearchPlan;
@@ -85,6 +86,8 @@ pub(super) struct Dense<'a> {
     pub(super) algorithm: SearchAlgorithm,
     space: &'a Space,
     axes: Vec<Axis>,
+    /// The vectors of known candidates that the algorithm may give in a row without having converged.
+    pub(super) repeats: usize,
 }
 
 impl<'a> Dense<'a> {
@@ -122,7 +125,14 @@ impl<'a> Dense<'a> {
         if settings.allows(Addition::NearStarts) {
             algorithm.restart(&founders(&axes, settings.population, &mut rng));
         }
-        Dense { algorithm, space: &plan.space, axes }
+
+        // A search along a coordinate goes on long after it has seen the gene's few values. It starts
+        // anew only after a second round over all coordinates.
+        let repeats = match settings.algorithm {
+            AlgorithmName::Coordinates => 2 * axes.len() * EVALUATIONS_PER_COORDINATE,
+            _ => 0,
+        };
+        Dense { algorithm, space: &plan.space, axes, repeats }
     }
 
     /// How many candidates there are at most, with the baseline.

@@ -111,7 +111,8 @@ impl Search<'_> {
             self.remember(changes, [None; 2], "reuse");
         }
 
-        for _ in 0..VECTORS_MAX * count {
+        let repeats = self.strategy.dense().map_or(0, |dense| dense.repeats);
+        for _ in 0..VECTORS_MAX * count + repeats {
             let Strategy::Dense(dense) = &mut self.strategy else { break };
             let is_wanted = self.history.len() < dense.candidates().min(first + count);
             let asked = if is_wanted { dense.ask() } else { None };
