@@ -118,7 +118,10 @@ fn equal_cases_are_both_shown_and_each_has_its_incidents() {
             .map(|folder| fs::read(bench.path(folder).join(table)).unwrap());
         assert!(first == reused && first == merged, "{table}");
     }
-    assert!(line(&bench, "query out --mean error_rate").ok().contains("client_loss"));
+    let query = "query out --by case --mean goodput,error_rate";
+    assert_eq!(line(&bench, query).ok().matches("error_rate").count(), 2);
+    let for_programs = line(&bench, &format!("{query} --format csv"));
+    assert_eq!(for_programs.ok().matches("client_loss").count(), 2);
 }
 
 #[test]

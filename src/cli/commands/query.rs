@@ -6,6 +6,7 @@ use comfy_table::Table;
 use comfy_table::presets::NOTHING;
 use hms_lab::folders::FolderKind;
 use hms_results::export::Format;
+use hms_study::objectives::column_of;
 use hms_study::query::{Filter, Query, QueryError, QueryResult};
 
 use super::export::to_stdout;
@@ -63,7 +64,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         return to_stdout(|out| result.write(format, out));
     }
     let mut table = Table::new();
-    table.load_style(NOTHING).add_rows(result.lines());
+    table.load_style(NOTHING).add_rows(result.lines(&arguments.mean));
     output::print(&format!("{}\n", table.trim_fmt()))
 }
 
@@ -72,7 +73,7 @@ fn execute(arguments: &Arguments) -> Result<QueryResult, Failure> {
     let query = Query {
         filters: arguments.filters.clone(),
         by: arguments.by.clone(),
-        values: arguments.mean.iter().map(|name| column_of(name)).collect(),
+        values: arguments.mean.iter().map(|name| column_of(name).to_owned()).collect(),
     };
     if !plans::is_plan(results) {
         let place = folders::find(results)?;
@@ -96,9 +97,4 @@ fn execute(arguments: &Arguments) -> Result<QueryResult, Failure> {
         ));
     }
     Ok(query.of_plan(&folder, &status.stored, &format!("{table}.parquet"))?)
-}
-
-/// The column of an objective such as `error_rate`; any other name is that of a column.
-fn column_of(name: &str) -> String {
-    hms_study::objectives::named(name).map_or(name, |objective| objective.name).to_owned()
 }

@@ -149,8 +149,8 @@ impl QueryResult {
     }
 
     /// The names of the columns and then the rows, for reading. Numbers have six digits, and a mean
-    /// with censored rows is marked as a lower bound.
-    pub fn lines(&self) -> Vec<Vec<String>> {
+    /// with censored rows is marked as a lower bound. `labels` has a name for each averaged column.
+    pub fn lines(&self, labels: &[String]) -> Vec<Vec<String>> {
         let field = |value: AnyValue<'_>| match value {
             AnyValue::Null => "-".to_owned(),
             AnyValue::Float64(number) => {
@@ -167,12 +167,14 @@ impl QueryResult {
         let cell = |column: &Column, row: usize| {
             let text = field(column.get(row).unwrap_or_default());
             match column.name().as_str() {
+                "column" if !labels.is_empty() => labels[row % labels.len()].clone(),
                 "mean" if is_bound(row) => format!("≥ {text}"),
                 "high" if is_bound(row) => "-".to_owned(),
                 _ => text,
             }
         };
-        let rows = (0..self.0.height()).map(|row| columns().map(|one| cell(one, row)).collect());
+        let rows =
+            (0..self.0.height()).map(|row| columns().map(|column| cell(column, row)).collect());
         std::iter::once(columns().map(|column| column.name().to_string()).collect())
             .chain(rows)
             .collect()
