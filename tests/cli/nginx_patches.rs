@@ -14,6 +14,7 @@ use hms_interop::settings::{self, Call, KnownOperation, Request, Scope, Setting,
 use hms_interop::source::Source;
 use hms_machine::protocol::Wire;
 use hms_machine::{Draw, Purpose, Seed, Streams};
+use rayon::prelude::*;
 use tempfile::TempDir;
 
 /// Two servers respond with what they have got. The second fails requests with the header `Fault`,
@@ -445,8 +446,10 @@ fn check(mut site: Site, requests: &[String], operations: &[&str]) -> Result<Pat
 }
 
 fn assert_patches_hold(seeds: Range<u64>) {
-    let results = Vec::from_iter(seeds.clone().map(|seed| check_drawn(seed, false)));
-    let with_traps = Vec::from_iter(seeds.step_by(2).map(|seed| check_drawn(seed, true)));
+    let seeds: Vec<u64> = seeds.collect();
+    let results: Vec<_> = seeds.par_iter().map(|seed| check_drawn(*seed, false)).collect();
+    let with_traps: Vec<_> =
+        seeds.par_iter().step_by(2).map(|seed| check_drawn(*seed, true)).collect();
     let all = results.iter().chain(&with_traps).flatten();
     let wrong = Vec::from_iter(all.filter_map(|result| result.as_ref().err()).map(String::as_str));
     let patched = results.iter().filter(|[plain, _]| *plain != Ok(Patch::None)).count();

@@ -6,6 +6,7 @@ use hms_settings::{Level, Setting, Trigger};
 use hms_stack::{Configuration, Value};
 use hms_trial::Detail;
 use hms_trial::settings::{self, Scope};
+use rayon::prelude::*;
 
 use crate::cache::Cache;
 use crate::outcomes::{Extent, Reading, Size, Table};
@@ -168,8 +169,8 @@ fn check_reuse(children: u64) {
         Inputs::from_texts(texts, Seed(1), Detail::Changes).unwrap()
     });
 
-    let mut acting = 0;
-    for (position, setting) in ruled.iter().enumerate() {
+    let acting_children = |(position, &setting): (usize, &&'static Setting)| {
+        let mut acting = 0;
         let mut reused = 0;
         for ordinal in 0..CHILDREN_MAX {
             if ordinal >= children && reused > 0 {
@@ -211,7 +212,9 @@ fn check_reuse(children: u64) {
             }
         }
         assert!(reused > 0, "no trial with another {} was reused", setting.name);
-    }
+        acting
+    };
+    let acting: usize = ruled.par_iter().enumerate().map(acting_children).sum();
     assert!(acting > ruled.len(), "only {acting} children differ from their parents");
 }
 
