@@ -13,34 +13,47 @@ use super::kinds::{Kind, Sorted};
 
 /// Most kinds of an operation, with its routes. The rarest routes stay together.
 const ROUTES_MAX: usize = 250;
-/// A kind is split if this share of its operation's requests, and at least one, would otherwise
-/// take several routes.
-const IMPOSSIBLE_SHARE_MIN: f64 = 0.02;
+/// Kinds are split until at most this share of their operation's requests would take several routes.
+const IMPOSSIBLE_SHARE_MAX: f64 = 0.02;
+/// A kind in which no more requests would do so stays whole: its calls may have missed each other by
+/// chance.
+const IMPOSSIBLE_MIN: f64 = 1.0;
 /// So many of the most frequent calls may be no routes, as a lookup in a cache is none.
 const SKIPPED_MAX: usize = 8;
 
+/// Targets of which no request of a kind calls two.
+#[derive(Default)]
+struct Routes {
+    /// The most frequent first.
+    targets: Vec<Target>,
+    /// The requests that would call two with independent draws.
+    impossible: f64,
+}
+
 /// The kinds of one operation, with a kind for each route.
-pub(super) fn split(mut open: Vec<Kind>, sorted: &Sorted) -> Vec<Kind> {
-    let requests: usize = open.iter().map(Kind::len).sum();
-    let least = (IMPOSSIBLE_SHARE_MIN * requests as f64).max(1.0);
-    let mut kinds = Vec::new();
-    open.reverse();
-    while let Some(kind) = open.pop() {
-        let mut routes = find(&kind, least, sorted);
-        routes.truncate(ROUTES_MAX.saturating_sub(kinds.len() + open.len() + 1));
-        if routes.is_empty() {
-            kinds.push(kind);
-        } else {
-            // A request may make a second choice.
-            open.extend(by_route(&kind, &routes, sorted).into_iter().rev());
+pub(super) fn split(mut kinds: Vec<Kind>, sorted: &Sorted) -> Vec<Kind> {
+    let requests: usize = kinds.iter().map(Kind::len).sum();
+    let mut routes: Vec<Routes> = kinds.iter().map(|kind| find(kind, sorted)).collect();
+
+    // The worst kind comes first. Its parts may be split again, since a request may make a second choice.
+    while kinds.len() < ROUTES_MAX {
+        let impossible = routes.iter().map(|routes| routes.impossible);
+        if impossible.clone().sum::<f64>() <= IMPOSSIBLE_SHARE_MAX * requests as f64 {
+            break;
         }
+        let worst = impossible.enumerate().max_by(|first, second| first.1.total_cmp(&second.1));
+        let Some((worst, _)) = worst else { break };
+
+        routes[worst].targets.truncate(ROUTES_MAX - kinds.len());
+        let parts = by_route(&kinds[worst], &routes[worst].targets, sorted);
+        routes.splice(worst..=worst, parts.iter().map(|part| find(part, sorted)));
+        kinds.splice(worst..=worst, parts);
     }
     kinds
 }
 
-/// Targets of which no request calls two, although `least` requests would by chance; the most
-/// frequent first.
-fn find(kind: &Kind, mut least: f64, sorted: &Sorted) -> Vec<Target> {
+/// The routes of a kind that independent draws would get most wrong; none if they all do well.
+fn find(kind: &Kind, sorted: &Sorted) -> Routes {
     let requests = kind.complete.len();
     let mut callers: SortedMap<Target, Vec<usize>> = SortedMap::new();
     for (member, request) in kind.complete.iter().enumerate() {
@@ -54,7 +67,7 @@ fn find(kind: &Kind, mut least: f64, sorted: &Sorted) -> Vec<Target> {
     let mut callers: Vec<_> =
         callers.into_iter().filter(|(_, members)| members.len() < requests).collect();
     callers.shared_sort_by_key(|(_, members)| Reverse(members.len()));
-    let mut best = Vec::new();
+    let mut best = Routes::default();
     for skipped in 0..callers.len().min(SKIPPED_MAX + 1) {
         let mut is_routed = vec![false; requests];
         let mut routes = Vec::new();
@@ -71,9 +84,8 @@ fn find(kind: &Kind, mut least: f64, sorted: &Sorted) -> Vec<Target> {
             }
         }
         let impossible = (1.0 - none - one) * requests as f64;
-        if impossible > least {
-            least = impossible;
-            best = routes;
+        if impossible > best.impossible.max(IMPOSSIBLE_MIN) {
+            best = Routes { targets: routes, impossible };
         }
     }
     best

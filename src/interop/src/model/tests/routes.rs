@@ -26,6 +26,20 @@ fn each_request_takes_exactly_one_route_also_behind_a_proxy_and_beside_a_cache()
 }
 
 #[test]
+fn a_second_choice_is_kept_although_each_first_route_is_rare() {
+    let model = model_of((0..600).map(|number| {
+        let [app, store] = [number % 40, number / 40 % 3];
+        format!("1 - door any server 0 30\n2 1 app{app} get server 1 9\n3 1 store{store} get server 11 9")
+    }));
+
+    // With three independent calls of a third each, 7 of 27 requests make several.
+    let kinds = model.services[0].operations.iter();
+    let unsplit = kinds.filter(|kind| kind.calls.iter().any(|call| call.chance < 1.0)).count();
+    let impossible = unsplit as f64 / 40.0 * 7.0 / 27.0;
+    assert!(impossible <= 0.02, "{unsplit} of the 40 routes draw their stores independently");
+}
+
+#[test]
 fn independent_calls_stay_in_one_kind() {
     let model = model_of((0..32).map(|number| {
         let made = (0..4).filter(|bit| (number >> bit) & 1 == 1);
