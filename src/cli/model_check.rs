@@ -3,8 +3,7 @@
 use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, Table};
 use hms_lab::model_check::{Figure, ModelCheck, Row, Verdict};
-use hms_machine::Duration;
-use hms_machine::format::{counted, duration, percent, three_digits};
+use hms_machine::format::{counted, three_digits};
 
 use crate::output;
 use crate::style::{Style, paint};
@@ -66,16 +65,7 @@ pub(crate) fn render<'a>(check: &'a ModelCheck, rows: impl Iterator<Item = &'a R
 }
 
 fn figure_text(row: &Row, figure: Figure) -> String {
-    let shown = |value: Option<f64>| match (value, figure) {
-        (None, _) => "–".to_owned(),
-        (Some(rate), Figure::Rate) => three_digits(rate),
-        (Some(0.0), Figure::Errors) => "0".to_owned(),
-        (Some(share), Figure::Errors) => percent(share, 1),
-        (Some(seconds), Figure::P50 | Figure::P95 | Figure::P99) => {
-            duration(Duration::from_nanos_f64(seconds * 1e9))
-        }
-    };
-    let [measured, simulated] = [row.measured, row.simulated].map(|side| shown(side.value(figure)));
+    let [measured, simulated] = [row.measured, row.simulated].map(|side| side.text(figure));
     if row.differs_in(figure) {
         paint(Style::Bad, &format!("* {measured} → {simulated}"))
     } else {

@@ -131,7 +131,8 @@ fn check_against_traces(arguments: &Arguments) -> Result<(), Failure> {
     match check.verdict() {
         Verdict::Matches => Ok(()),
         Verdict::Differs => Err(Failure::Missed(
-            "the model differs: import these traces, or correct these services and calls"
+            "the model differs: correct the marked services and calls, or import these traces if it \
+             was made from others"
                 .to_owned(),
         )),
         Verdict::DamagedTraces => {

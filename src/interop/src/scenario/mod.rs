@@ -145,6 +145,11 @@ pub fn import(
             Cow::Owned(declared::model(settings, &mut notes))
         }
     };
+    if settings.systems == [System::Kubernetes] {
+        notes.assumed(
+            "no mesh, so no timeout or retry to tune; with Istio, import the Namespace too",
+        );
+    }
     for note in model.notes.iter().chain(&options.usage.notes).chain(&settings.notes) {
         notes.push(note.clone());
     }

@@ -1,5 +1,7 @@
 //! A model check as a sentence, as JSON and as a plot.
 
+use hms_machine::Duration;
+use hms_machine::format::{duration, percent, three_digits};
 use hms_results::plots::{self, Format, ModelRow, ModelSide, Tone};
 use serde_json::{Map, Value, json};
 
@@ -27,6 +29,21 @@ impl Verdict {
     }
 }
 
+impl Side {
+    /// A figure for people to read.
+    pub fn text(&self, figure: Figure) -> String {
+        match (self.value(figure), figure) {
+            (None, _) => "–".to_owned(),
+            (Some(rate), Figure::Rate) => three_digits(rate),
+            (Some(0.0), Figure::Errors) => "0".to_owned(),
+            (Some(share), Figure::Errors) => percent(share, 1),
+            (Some(seconds), Figure::P50 | Figure::P95 | Figure::P99) => {
+                duration(Duration::from_nanos_f64(seconds * 1e9))
+            }
+        }
+    }
+}
+
 impl ModelCheck {
     /// The verdict with its reason.
     pub fn sentence(&self) -> String {
@@ -50,10 +67,17 @@ impl ModelCheck {
                 )
             }
             Verdict::Differs => {
-                let differences = self.end_to_end.differences();
-                let names: Vec<&str> = differences.into_iter().map(Figure::name).collect();
-                let names = names.join(", ");
-                format!("The model differs from the traces by more than {limit}: {names}.")
+                let Row { measured, simulated, .. } = &self.end_to_end;
+                let text = |figure: Figure| {
+                    let [traced, modelled] = [measured, simulated].map(|side| side.text(figure));
+                    format!(
+                        "{} is {modelled} in the model and {traced} in the traces",
+                        figure.name()
+                    )
+                };
+                let figures: Vec<String> =
+                    self.end_to_end.differences().into_iter().map(text).collect();
+                format!("The model differs by more than {limit}: {}.", figures.join("; "))
             }
             Verdict::DamagedTraces => {
                 "No verdict: the traces seem damaged, so the model may be wrong too.".to_owned()
