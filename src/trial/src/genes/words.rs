@@ -1,5 +1,6 @@
 //! Genes and their values in words.
 
+use hms_settings::Key;
 use hms_stack::Value;
 
 use super::space::{CALLEES_NAMED, Gene};
@@ -51,7 +52,7 @@ impl Gene {
     pub fn today(&self) -> String {
         let highest = self.text(self.baseline);
         match self.lowest_baseline {
-            Some(lowest) => format!("{} to {highest}", self.text(Some(lowest))),
+            Some(lowest) => format!("between {} and {highest}", self.text(Some(lowest))),
             None => highest,
         }
     }
@@ -61,6 +62,10 @@ impl Gene {
     pub fn text(&self, value: Option<Value>) -> String {
         match value {
             None => if self.setting.switches_on.is_empty() { "not set" } else { "off" }.to_owned(),
+            // A search only adds a budget where there is none, and always this one.
+            Some(Value::Choice("max_unavailable")) if self.setting.name == Key::Budget.name() => {
+                "at most 1 pod unavailable".to_owned()
+            }
             Some(value) if self.scope.is_none() => {
                 hms_settings::value_text(self.setting.name, value)
             }
