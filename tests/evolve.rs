@@ -135,7 +135,7 @@ fn an_interrupt_keeps_what_was_found_and_ends_with_130() {
         Command::new("kill").args(["-INT", &child.id().to_string()]).status().unwrap().success()
     );
     let ended = child.wait_with_output().unwrap();
-    fails(&ended, 130, &["interrupted", "--resume continues"]);
+    fails(&ended, 130, &["interrupted", "`hms evolve out` continues"]);
     assert_eq!(json(&bench.run(&["--out", "out", "--resume", "--json"]))["ended"], "generations");
 }
 
@@ -147,7 +147,7 @@ fn a_search_with_enough_minutes_compares_its_winner_and_one_with_too_few_continu
     fails(
         &bench.run(&["--out", "out", "--minutes", "1e-9"]),
         5,
-        &["the time is up", "--resume continues"],
+        &["the time is up", "`hms evolve out` continues"],
     );
     let found = json(&bench.run(&["--out", "out", "--resume", "--minutes", "1000", "--json"]));
     assert!(!found["chosen"][0]["against"].as_array().unwrap().is_empty());

@@ -268,7 +268,7 @@ fn a_folder_without_confirmed_changes_says_what_it_holds() {
     bench.write("evolved/recommendation.json", "{");
     export("evolved").fails(2, &["recommendation.json", "--fresh"]);
     fs::remove_file(bench.path("evolved/answer.json")).unwrap();
-    export("evolved").fails(2, &["has not ended", "--resume"]);
+    export("evolved").fails(2, &["has not ended", "`hms evolve evolved` continues it"]);
     fs::remove_file(bench.path("evolved/search.toml")).unwrap();
     export("evolved").fails(2, &["campaign"]);
 }

@@ -559,7 +559,9 @@ fn a_search_that_was_interrupted_with_a_leader_has_its_tables_and_is_completed()
     let history = || bench.hms(&["export", "unfinished", "--table", "history"]).ok().to_owned();
     let leader = "supervisor.start_patience = 0.1";
     assert!(history().contains(leader));
-    bench.hms(&["export", "unfinished", "--to", "haproxy"]).fails(2, &["has not ended"]);
+    bench
+        .hms(&["export", "unfinished", "--to", "haproxy"])
+        .fails(2, &["has not ended", "--resume"]);
     json_of(&bench, "run stalls.toml --stack unfinished/best/so-far.toml --out run-so-far");
 
     let search = "evolve stalls.toml --genes supervisor --trials 100 --no-stress";

@@ -88,7 +88,7 @@ pub use rating::fate::{BrokenLimit, Failures};
 pub use rating::recovery::{FaultOrigin, Faults, Recovery, with_bounds};
 pub use result::about::{About, DATE_FILE};
 pub use result::files::{CANDIDATE, RESULT_FILE, WORST_FAULTS};
-pub use result::launch::Launch;
+pub use result::launch::{Launch, command_to_continue};
 pub use result::recommendation::{Recommendation, Verdict};
 pub use result::sections::{confirmed, share};
 pub use result::{charts, folder, listing, summary};

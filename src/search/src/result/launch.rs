@@ -5,6 +5,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::Path;
 
 use hms_inputs::files::{self, FileError};
+use hms_inputs::shell::quoted;
 use hms_inputs::{Inputs, SideFile, Texts};
 use hms_machine::Seed;
 use hms_trial::Detail;
@@ -112,6 +113,16 @@ impl Launch {
             None => launch.request.set_method(method),
         }
         Ok(launch)
+    }
+}
+
+/// The command that continues the search in a folder, as a part of a sentence. An earlier release may
+/// have left the folder without its inputs.
+pub fn command_to_continue(folder: &Path) -> String {
+    if folder.join(FILE).is_file() {
+        format!("`hms evolve {}`", quoted(folder))
+    } else {
+        format!("its `hms evolve` command with --out {} --resume", quoted(folder))
     }
 }
 

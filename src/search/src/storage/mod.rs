@@ -30,6 +30,8 @@ use hms_study::outcomes::Stopped;
 use hms_study::runner::ThreadError;
 use thiserror::Error;
 
+use crate::command_to_continue;
+
 /// The folder of the stack files.
 pub const BEST: &str = "best";
 /// Name in it of the best configuration of a search that has not ended.
@@ -160,7 +162,7 @@ pub enum EvolveError {
     #[error(transparent)]
     Threads(#[from] ThreadError),
     /// The time limit has left no room for its verdict.
-    #[error("the time is up before the verdict: {} keeps all trials; the same command with --resume continues{}", folder.display(), so_far(best.as_deref(), report.as_deref()))]
+    #[error("the time is up before the verdict. All trials are kept, and {} continues{}", command_to_continue(folder), so_far(best.as_deref(), report.as_deref()))]
     TimeUp {
         /// The folder.
         folder: PathBuf,
@@ -170,7 +172,7 @@ pub enum EvolveError {
         report: Option<String>,
     },
     /// The user stopped it.
-    #[error("interrupted: {} keeps all trials; the same command with --resume continues{}", folder.display(), so_far(best.as_deref(), report.as_deref()))]
+    #[error("interrupted. All trials are kept, and {} continues{}", command_to_continue(folder), so_far(best.as_deref(), report.as_deref()))]
     Stopped {
         /// The folder.
         folder: PathBuf,

@@ -2,8 +2,9 @@
 
 use std::path::PathBuf;
 
-use hms_inputs::shell::quoted;
 use thiserror::Error;
+
+use crate::command_to_continue;
 
 /// Why a folder has no recommendation.
 #[derive(Debug, Error)]
@@ -22,9 +23,8 @@ pub enum NoRecommendation {
     },
     /// The search has no verdict yet.
     #[error(
-        "the search in {} has not ended\n  fix: repeat its `hms evolve` command with --out {} \
-         --resume",
-        .0.display(), quoted(.0)
+        "the search in {} has not ended\n  fix: {} continues it",
+        .0.display(), command_to_continue(.0)
     )]
     Unfinished(PathBuf),
     /// The search recommends the baseline.

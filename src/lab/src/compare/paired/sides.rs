@@ -56,7 +56,7 @@ pub enum SideError {
         folder: PathBuf,
     },
     /// A search without a winner.
-    #[error("{} holds a search that has chosen nothing yet: `hms evolve CAMPAIGN --out {} --resume` completes it", folder.display(), quoted(folder))]
+    #[error("{} holds a search that has chosen nothing yet: {} continues it", folder.display(), hms_search::command_to_continue(folder))]
     Unfinished {
         /// The folder.
         folder: PathBuf,
