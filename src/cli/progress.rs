@@ -199,6 +199,13 @@ impl Countdown {
     fn left(self, now: WallInstant) -> Duration {
         self.end.saturating_duration_since(now).max(self.for_later)
     }
+
+    /// The same in words; `None` if nothing is left.
+    fn text(self, now: WallInstant) -> Option<String> {
+        let left = self.left(now);
+        let bound = if left == self.for_later { "at least" } else { "about" };
+        (!left.is_zero()).then(|| format!("{bound} {} left", rough_time(left)))
+    }
 }
 
 impl Stage {
@@ -238,9 +245,8 @@ impl SearchBar {
         stage.trials += 1;
         self.bar.set_message(stage.text());
         self.lines.print_if_due(|| {
-            let left = stage.countdown.map(|countdown| countdown.left(WallInstant::now()));
-            let left = left.filter(|left| !left.is_zero());
-            let left = left.map(|left| format!("; about {} left", rough_time(left)));
+            let left = stage.countdown.and_then(|countdown| countdown.text(WallInstant::now()));
+            let left = left.map(|left| format!("; {left}"));
             format!("{}: {}{}", self.bar.prefix(), stage.text(), left.unwrap_or_default())
         });
     }
@@ -272,7 +278,10 @@ impl SearchBar {
             Phase::Polishing => "trying single changes of the best candidate".to_owned(),
             Phase::Stressing => "trying other faults on the best candidate".to_owned(),
             Phase::Reviewing => "reviewing the best candidate".to_owned(),
-            Phase::Repairing => "repairing a candidate that has failed a check".to_owned(),
+            Phase::Repairing(rejection) => {
+                self.print_if_long(&rejection);
+                "repairing the rejected candidate".to_owned()
+            }
             Phase::Choosing => "choosing the fewest changes".to_owned(),
             Phase::Confirming => "confirming on held-out seeds".to_owned(),
             Phase::Explaining => "measuring what each change gives".to_owned(),
@@ -288,7 +297,15 @@ impl SearchBar {
     fn announce(&self, estimate: &Estimate) {
         *self.printed.lock().unwrap_or_else(PoisonError::into_inner) = Some(Vec::new());
         let kind = if estimate.is_long { "warning: " } else { "" };
-        self.suspend(|| output::hint(&format!("{kind}{}", estimate.text)));
+        let advice =
+            estimate.advice.as_ref().map_or_else(String::new, |advice| format!(" {advice}"));
+        self.suspend(|| output::hint(&format!("{kind}{}{advice}", estimate.text)));
+    }
+
+    fn print_if_long(&self, text: &str) {
+        if self.printed.lock().unwrap_or_else(PoisonError::into_inner).is_some() {
+            self.suspend(|| output::hint(text));
+        }
     }
 
     fn print_if_new(&self, figures: &str, changes: Vec<String>) {
@@ -374,6 +391,10 @@ mod tests {
         assert_eq!(
             [1, 9, 30].map(|past| countdown.left(now + minutes(past))),
             [9, 8, 8].map(minutes)
+        );
+        assert_eq!(
+            [1, 9].map(|past| countdown.text(now + minutes(past)).unwrap()),
+            ["about 9 minutes left", "at least 8 minutes left"]
         );
     }
 }

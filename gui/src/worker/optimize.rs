@@ -208,10 +208,7 @@ impl Watch<'_> {
         match event {
             scenario::Event::Phase(progress) => {
                 let doing = match progress.phase {
-                    Phase::Planned(ref estimate) => &format!(
-                        "This search takes about {}.",
-                        hms_search::rough_time(estimate.time)
-                    ),
+                    Phase::Planned(ref estimate) => &estimate.text,
                     Phase::Searching { generation, text, .. } => {
                         &format!("Generation {generation}: {text}")
                     }
@@ -223,7 +220,7 @@ impl Watch<'_> {
                     Phase::Stressing | Phase::Reviewing => {
                         "Looking for faults under which the best candidate is worse…"
                     }
-                    Phase::Repairing => "Looking for a milder form of the best candidate…",
+                    Phase::Repairing(rejection) => &format!("{rejection} Repairing it…"),
                     Phase::Choosing => CHOOSING,
                     Phase::Confirming => CONFIRMING,
                     Phase::Explaining => "Measuring what each change gives…",

@@ -122,6 +122,9 @@ fn search(
             files::write_best_so_far(&folder.path, plan, run.best_so_far(), Some(report))
                 .map_err(EvolveError::from)?;
         }
+        if performed.is_err() && run.result.is_some() && plan.analysis.is_some() {
+            report = Some("The verdict is complete. Add --analyze for the analysis.".to_owned());
+        }
         performed.map(|()| run)
     });
 
@@ -241,7 +244,7 @@ pub fn cost_of_comparison(
         pace::rough_time(time_left),
         counted(workers, "core")
     );
-    Ok((expected, Estimate { text, time: time_left, is_long: true }))
+    Ok((expected, Estimate { text, advice: None, time: time_left, is_long: true }))
 }
 
 /// The trials that run at a time.

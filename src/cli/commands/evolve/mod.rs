@@ -37,11 +37,11 @@ Examples:
 The folder gets report.md, convergence.svg, best/recommended.toml and Parquet tables. While the search runs, \
 best/so-far.toml is the best configuration so far. After Ctrl-C it also names the checks that this lacks.
 
-The same command continues an interrupted search, even after kill -9, and ends with the same result; with --out, add \
---resume. Edited files get a new folder. --fresh starts again, and does not repeat trials whose results are in the folder.
+`hms evolve FOLDER` continues a search that has no verdict yet, even after kill -9, and ends with the same result. So does its \
+first command; with --out, add --resume. Edited files get a new folder. --fresh starts again, and does not repeat trials whose results are in the folder.
 
---minutes bounds the whole command: the generations end early enough for the checks and the verdict. A limit that is too short for \
-these is refused at the start. The same command without --minutes continues the search.
+--minutes bounds the whole command. A search that is short of time first gets one candidate through the checks for harm, and then \
+improves it. If none passes in time, there is no verdict. To improve on a verdict that the limit has hurried, repeat the command without it.
 
 Exit codes: 0 ok, 1 a file is damaged or nothing was chosen, 2 a file or flag is wrong, or nothing fails, 5 the time was up before the verdict, 130 interrupted.
 --json prints one object. For a scenario:

@@ -25,15 +25,23 @@ const RESERVE: f64 = 1.3;
 /// The later stages get at most this share of a time limit, unless they cannot do with less.
 const LATER_SHARE_MAX: f64 = 0.75;
 
-/// The seconds by which one more trial delays the search, at each of its sizes.
+/// How fast a search is.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Pace(pub(crate) [f64; 3]);
+pub(crate) struct Pace {
+    /// The seconds by which one more trial delays it, at each of its sizes.
+    seconds: [f64; 3],
+    /// The longest that the checks of one candidate have taken so far. Their trials do not tell
+    /// that: a review of slow probes has long runs, and each suspicion adds cases.
+    gate_round: Duration,
+}
 
 /// How long a search will take.
 #[derive(Clone, Debug)]
 pub struct Estimate {
-    /// In a sentence; if it is long, with the ways to shorten it.
+    /// In a sentence.
     pub text: String,
+    /// The flags that shorten it, in a sentence.
+    pub advice: Option<String>,
     /// The time by itself.
     pub time: Duration,
     /// Whether it is over an hour.
@@ -52,13 +60,18 @@ fn sizes_of(plan: &SearchPlan) -> [Size; 3] {
 }
 
 impl Pace {
+    /// With so many seconds for a trial of each size.
+    pub(crate) fn new(seconds: [f64; 3]) -> Pace {
+        Pace { seconds, gate_round: Duration::ZERO }
+    }
+
     /// Times the start of a trial at each size.
     pub(crate) fn measure(plan: &SearchPlan, workers: usize) -> Pace {
         let inputs = plan.inputs();
         let simulated = if inputs.stack().systems.is_empty() { 1.0 } else { SIMULATED };
         let time = |size: Size| size.seconds_of_run(inputs) / workers as f64;
         if !plan.is_sliced() {
-            return Pace([simulated * time(Size::Whole); 3]);
+            return Pace::new([simulated * time(Size::Whole); 3]);
         }
 
         let share = if hms_trial::is_stationary(inputs.scenario()) { UNTIL_SETTLED } else { 1.0 };
@@ -71,23 +84,35 @@ impl Pace {
         let with_faults = plan.seeds.held_out_min as f64;
         let without = ((Condition::ALL.len() - 1) * plan.seeds.held_out_others) as f64;
         let verdict = whole * (share * with_faults + without) / (with_faults + without);
-        Pace([simulated * share * ranking, simulated * share * tests, verdict])
+        Pace::new([simulated * share * ranking, simulated * share * tests, verdict])
     }
 
-    /// The same, corrected by the trials that have run since.
-    pub(crate) fn updated(self, plan: &SearchPlan, table: &Table<'_>) -> Pace {
-        let mut seconds = self.0;
+    /// The same, corrected by the trials that have run since, and by the longest round at the gate.
+    pub(crate) fn updated(
+        self,
+        plan: &SearchPlan,
+        table: &Table<'_>,
+        gate_round: Duration,
+    ) -> Pace {
+        let mut seconds = self.seconds;
         for (seconds, size) in seconds.iter_mut().zip(sizes_of(plan)) {
             let Some((observed, trials)) = table.pace(size) else { continue };
             let weight = if *seconds > 0.0 { WEIGHT_OF_START } else { 0.0 };
             *seconds = (weight * *seconds + trials as f64 * observed) / (weight + trials as f64);
         }
-        Pace(seconds)
+        Pace { seconds, gate_round }
     }
 
-    pub(crate) fn time_of(self, trials: BySize) -> Duration {
-        let seconds = trials.iter().zip(self.0).map(|(count, each)| *count as f64 * each).sum();
-        Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX)
+    /// The time of so many trials of a share.
+    pub(crate) fn time_in(self, share: Share, trials: BySize) -> Duration {
+        let seconds = trials.iter().zip(self.seconds).map(|(count, each)| *count as f64 * each);
+        let time = Duration::try_from_secs_f64(seconds.sum()).unwrap_or(Duration::MAX);
+        if share == Share::Gate { time.max(self.gate_round) } else { time }
+    }
+
+    /// The time that one candidate takes at the gate.
+    pub(crate) fn time_at_gate(self, plan: &SearchPlan) -> Duration {
+        self.time_in(Share::Gate, plan.least_by_size(Share::Gate))
     }
 
     /// The expected time of the shares after one, or else of all.
@@ -103,16 +128,17 @@ impl Pace {
     fn sum_after(self, share: Option<Share>, trials: impl Fn(Share) -> BySize) -> Duration {
         let later = Share::ALL.into_iter().filter(|later| Some(*later) > share);
         later
-            .map(|later| self.time_of(trials(later)))
+            .map(|later| self.time_in(later, trials(later)))
             .fold(Duration::ZERO, Duration::saturating_add)
     }
 
-    /// The part of a time limit that a share has to leave to the later ones.
+    /// The part of a time limit that a share has to leave to the later ones, with so many `repairs`.
     pub(crate) fn reserve_after(
         self,
         plan: &SearchPlan,
         share: Share,
         limit: Duration,
+        repairs: u32,
     ) -> Duration {
         // A campaign may run in parts that are each too short for a verdict.
         let is_reserved = plan.method.needs_time_for_verdict;
@@ -122,7 +148,7 @@ impl Pace {
         // Repairs come before a longer verdict, since nothing is recommended unless one passes.
         let wanted = match share {
             Share::Generations | Share::Choice => {
-                let repair = self.time_of(plan.least_by_size(Share::Gate));
+                let repair = self.time_at_gate(plan).saturating_mul(repairs);
                 let later = self.time_after(plan, Some(share)).saturating_add(repair);
                 let all = self.time_after(plan, Some(Share::Generations)).saturating_add(repair);
                 let most = LATER_SHARE_MAX * limit.as_secs_f64();
@@ -140,7 +166,7 @@ impl Pace {
 
     /// The trials of a verdict that fit into this time.
     pub(crate) fn verdict_trials_in(self, time: Duration) -> usize {
-        (time.as_secs_f64() / self.0[2]) as usize
+        (time.as_secs_f64() / self.seconds[2]) as usize
     }
 
     pub(crate) fn estimate(
@@ -149,21 +175,31 @@ impl Pace {
         workers: usize,
         limit: Option<Duration>,
     ) -> Estimate {
-        let time = self.time_after(plan, None).min(limit.unwrap_or(Duration::MAX));
+        let usual = self.time_after(plan, None);
+        let growth =
+            plan.trials_max().map_or(1.0, |most| most as f64 / plan.expected_trials() as f64);
+        let longest = Duration::try_from_secs_f64(growth * usual.as_secs_f64());
+        let [time, longest] = [usual, longest.unwrap_or(Duration::MAX)]
+            .map(|time| time.min(limit.unwrap_or(Duration::MAX)));
+
         let cores = hms_machine::format::counted(workers, "core");
-        let mut text = format!("This search takes about {} on {cores}.", rough_time(time));
-        if plan.is_sliced() && limit.is_none() {
-            text += " A small gain takes longer to confirm; --minutes sets a limit.";
+        let mut text = format!("This search takes about {} on {cores}", rough_time(time));
+        let can_grow = rough_time(longest) != rough_time(time);
+        if can_grow {
+            text += &format!(
+                ", or about {} if many candidates need a repair and the gain is small",
+                rough_time(longest)
+            );
         }
 
         let is_long = time > LONG;
-        if is_long {
-            text += &format!(
-                " To end sooner, {}, or use more cores (--jobs, --engine ray).",
-                ways_to_shorten(plan, limit).join(", ")
-            );
-        }
-        Estimate { text, time, is_long }
+        let advice = if is_long {
+            let ways = ways_to_shorten(plan, limit).join(", ");
+            Some(format!("To end sooner, {ways}, or use more cores (--jobs, --engine ray)."))
+        } else {
+            (can_grow && limit.is_none()).then(|| "--minutes sets a limit.".to_owned())
+        };
+        Estimate { text: text + ".", advice, time, is_long }
     }
 }
 
@@ -208,14 +244,28 @@ mod tests {
     fn a_search_of_over_an_hour_says_how_to_shorten_it_unless_a_limit_does() {
         let request = Request { full_size: true, trials: Some(10_000), ..Request::default() };
         let plan = SearchPlan::new(&fixture::inputs(1), "default", &request).unwrap();
-        let long = Pace([1.0; 3]).estimate(&plan, 2, None);
+        let long = Pace::new([1.0; 3]).estimate(&plan, 2, None);
         assert!(long.is_long && long.text.contains("about 7 hours on 2 cores"), "{}", long.text);
-        assert!(long.text.contains("leave out --full-size, set --minutes"), "{}", long.text);
+        assert!(long.advice.unwrap().contains("leave out --full-size, set --minutes"));
         let limit = Some(Duration::from_secs(1_800));
         assert_eq!(
-            Pace([1.0; 3]).estimate(&plan, 1, limit).text,
+            Pace::new([1.0; 3]).estimate(&plan, 1, limit).text,
             "This search takes about 30 minutes on 1 core."
         );
-        assert!(Some(Pace([60.0; 3]).least_limit(&plan)) > limit, "no limit shortens this verdict");
+        assert!(
+            Some(Pace::new([60.0; 3]).least_limit(&plan)) > limit,
+            "no limit shortens this verdict"
+        );
+    }
+
+    #[test]
+    fn a_slow_round_at_the_gate_lengthens_the_time_that_the_generations_leave() {
+        let plan = SearchPlan::new(&fixture::inputs(1), "default", &Request::default()).unwrap();
+        let [minute, limit] = [1, 10].map(Duration::from_mins);
+        let planned = Pace::new([0.001; 3]);
+        assert!(planned.reserve_after(&plan, Share::Generations, limit, 1) < minute);
+
+        let slow = Pace { gate_round: minute, ..planned };
+        assert!(slow.reserve_after(&plan, Share::Generations, limit, 1) > 2 * minute);
     }
 }

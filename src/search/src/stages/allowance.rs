@@ -49,8 +49,11 @@ impl Run<'_> {
 
     fn allowance(&self, share: Share) -> Allowance {
         let Surroundings { began, time, .. } = self.surroundings;
+        // A search that can fall back on an earlier candidate does without a repair.
+        let repairs = u32::from(self.guard.last_passed().is_none());
         let until = |limit: Duration| {
-            began + limit.saturating_sub(self.pace().reserve_after(self.plan, share, limit))
+            let reserve = self.pace().reserve_after(self.plan, share, limit, repairs);
+            began + limit.saturating_sub(reserve)
         };
         Allowance {
             trials: self.plan.allowed_until(share).map(|most| self.read.start + most),
@@ -75,7 +78,7 @@ impl Run<'_> {
     /// How far work in a share may go if it is to leave room for so many candidates at the gate.
     pub(super) fn allowance_before_gate(&self, share: Share, rounds: u32) -> Allowance {
         let Allowance { trials, until } = self.allowance(share);
-        let time = self.pace().time_of(self.plan.least_by_size(Share::Gate)).saturating_mul(rounds);
+        let time = self.pace().time_at_gate(self.plan).saturating_mul(rounds);
         let needed = u64::from(rounds) * self.plan.gate_round();
         Allowance {
             trials: trials.map(|most| most.saturating_sub(needed)),
@@ -90,9 +93,14 @@ impl Run<'_> {
 
     /// Whether a share has room for so many more candidates at the gate.
     pub(super) fn has_room_for_gate(&self, share: Share, rounds: u32) -> bool {
-        let Allowance { trials, until } = self.allowance_before_gate(share, rounds);
+        let Allowance { trials, .. } = self.allowance_before_gate(share, rounds);
         trials.is_none_or(|most| self.trials.table.trials_read() <= most)
-            && until.is_none_or(|until| Instant::now() <= until)
+            && self.has_time_for_gate(share, rounds)
+    }
+
+    /// The same by the clock alone.
+    pub(super) fn has_time_for_gate(&self, share: Share, rounds: u32) -> bool {
+        self.allowance_before_gate(share, rounds).until.is_none_or(|until| Instant::now() <= until)
     }
 
     /// The trials of this search so far. None counts twice.
@@ -101,7 +109,7 @@ impl Run<'_> {
     }
 
     pub(super) fn pace(&self) -> Pace {
-        self.surroundings.pace.updated(self.plan, self.trials.table)
+        self.surroundings.pace.updated(self.plan, self.trials.table, self.guard.longest_round)
     }
 
     /// What is left of the time limit.
@@ -142,7 +150,7 @@ impl Run<'_> {
             phase,
             done,
             expected: (done + left).min(self.plan.trials_max().unwrap_or(u64::MAX)),
-            time_left: pace.time_of(own).saturating_add(for_later).min(limit),
+            time_left: pace.time_in(self.share, own).saturating_add(for_later).min(limit),
             time_for_later: for_later.min(limit),
             nothing_fails: false,
         }

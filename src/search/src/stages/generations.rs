@@ -45,7 +45,7 @@ impl Run<'_> {
             // All else can wait until a start has passed the gate, so that may use the gate's share.
             let allowance = self.allowance_before_gate(Share::Gate, 1);
             table.within(allowance, || self.try_rules(&rules))?;
-            self.within(Share::Gate, Self::guard_start)?;
+            self.within(Share::Gate, Self::secure_leader)?;
         } else if !rules.is_empty() {
             table.within(self.allowance_of_generations(), || self.try_rules(&rules))?;
         }

@@ -75,8 +75,8 @@ pub enum Phase {
     Stressing,
     /// It reviews the best candidate under single faults.
     Reviewing,
-    /// It looks for milder forms of a candidate that the gate has rejected.
-    Repairing,
+    /// It looks for milder forms of a candidate that the gate has rejected; the sentence says why.
+    Repairing(String),
     /// It chooses the winner and removes needless changes.
     Choosing,
     /// It compares the winner with the baseline on held-out seeds.

@@ -36,6 +36,8 @@ impl Run<'_> {
     /// Polishes the leader of the generations, also with the trials that these have left.
     pub(super) fn polish(&mut self) -> Result<(), SearchError> {
         let used = self.search.trials_used(&self.trials);
+        self.secure_in_time()?;
+
         let has_run = self.effort.generations > 0;
         let left = if has_run { self.plan.search_trials.saturating_sub(used) } else { 0 };
         self.polishing.trials_left = self.plan.polish_trials() + left;

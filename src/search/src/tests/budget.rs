@@ -1,5 +1,6 @@
 //! A search keeps its budget, and recommends nothing that has not passed the gate.
 
+use std::cell::RefCell;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -14,6 +15,7 @@ use crate::plan::budget::Share;
 use crate::plan::pace::Pace;
 use crate::rating::trials::Trials;
 use crate::run::tune_at;
+use crate::stages::evolve::SearchEnd;
 use crate::stages::{Run, Surroundings};
 use crate::storage::EvolveError;
 use crate::{Opening, Phase, Request, SearchError, SearchOptions, SearchPlan, tune};
@@ -125,6 +127,32 @@ fn an_interrupted_review_leaves_a_report_of_the_best_candidate_and_of_the_checks
 }
 
 #[test]
+fn a_time_limit_with_room_for_few_repairs_has_a_candidate_checked_before_polishing() {
+    let plan = plan();
+    let cache = Cache::new();
+    let search = |hours: u64| {
+        let phases = RefCell::new(Vec::new());
+        let surroundings = Surroundings {
+            show: &|progress| phases.borrow_mut().push(progress.phase),
+            time: Some(Duration::from_hours(hours)),
+            ..Surroundings::quiet(&|_| Ok(()))
+        };
+        let table = Table::new(&cache, 1, &|_| true).unwrap();
+        let mut run = Run::begin(Trials::new(&plan, &table), 0, surroundings).unwrap();
+        run.guard.longest_round = Duration::from_hours(1);
+        run.perform(&plan.stages).unwrap();
+        assert!(run.result.as_ref().unwrap().is_confirmed());
+
+        let is_either = |phase: &Phase| matches!(phase, Phase::Reviewing | Phase::Polishing);
+        let first = phases.take().into_iter().find(is_either);
+        (matches!(first, Some(Phase::Reviewing)), run.effort.ended == SearchEnd::Time)
+    };
+
+    assert_eq!(search(6), (true, true));
+    assert_eq!(search(100), (false, false));
+}
+
+#[test]
 fn a_time_limit_that_is_too_short_for_the_gate_is_refused_before_any_trial() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("out");
@@ -135,7 +163,7 @@ fn a_time_limit_that_is_too_short_for_the_gate_is_refused_before_any_trial() {
         ..options(&out, &build)
     };
 
-    let refusal = tune_at(&plan(), &options, |_, _| Pace([0.01; 3])).unwrap_err();
+    let refusal = tune_at(&plan(), &options, |_, _| Pace::new([0.01; 3])).unwrap_err();
     assert!(refusal.to_string().contains("give it at least --minutes 0."), "{refusal}");
     assert!(!out.exists());
 }

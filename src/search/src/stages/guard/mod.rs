@@ -6,6 +6,8 @@
 
 pub(crate) mod checks;
 
+use std::time::{Duration, Instant};
+
 use hms_machine::sort::SharedSort;
 use hms_study::outcomes::difference::{LEVEL, p_above};
 use hms_study::outcomes::{Cases, Judged, Rise, Setback, Size, Stopped};
@@ -37,6 +39,8 @@ const EARLY_REPAIRS_MAX: usize = REPAIRS_MAX / 2;
 /// The repairs of a polished winner may add remedies while there is room for so many more candidates
 /// at the gate.
 const ROUNDS_AFTER_ANY_STEP: u32 = 4;
+/// If an earlier candidate has passed, a repair needs the time of so many: its search, and its checks.
+const ROUNDS_OF_REPAIR: u32 = 2;
 
 const NONE_HAS_PASSED: &str = "The budget of the checks for harm has ended before any candidate \
     passed them. Another --seed, or fewer --genes, may find one that does.";
@@ -90,6 +94,8 @@ pub(crate) struct Guard {
     strictest: Option<Check>,
     /// The candidates that have passed, in their order.
     passed: Vec<Passed>,
+    /// The longest that the checks of one candidate have taken.
+    pub(crate) longest_round: Duration,
     /// The candidate that the next five fields are about, and its checks so far.
     checked: Changes,
     done: Vec<Check>,
@@ -110,6 +116,7 @@ impl Guard {
             rejecting_faults: Vec::new(),
             strictest: None,
             passed: Vec::new(),
+            longest_round: Duration::ZERO,
             checked: Changes::new(),
             done: Vec::new(),
             note_on_sample: None,
@@ -217,12 +224,19 @@ impl Run<'_> {
 
     /// Rejects a winner without a repair if an earlier candidate is to take its place, and returns
     /// whether it has. The gate's share of a large system is for getting one candidate through, so after
-    /// that a repair has only what the earlier stages have left.
+    /// that a repair has only what the earlier stages have left. And a repair that a time limit would cut
+    /// off only shortens the verdict.
     fn settles_for_earlier(&mut self) -> Result<bool, Stopped> {
-        if !self.plan.is_sliced() || self.has_room_for_gate(Share::Gate, GATE_ROUNDS_SLICED) {
+        let is_late = !self.has_time_for_gate(Share::Gate, ROUNDS_OF_REPAIR);
+        let is_spent =
+            self.plan.is_sliced() && !self.has_room_for_gate(Share::Gate, GATE_ROUNDS_SLICED);
+        if !is_late && !is_spent {
             return Ok(false);
         }
         let Some((earlier, _)) = self.earlier_winner()? else { return Ok(false) };
+        if is_late {
+            self.effort.ended = SearchEnd::Time;
+        }
 
         let (changes, setbacks) = self.guard.take_failed();
         let mut guilty = changes.clone();
@@ -302,9 +316,21 @@ impl Run<'_> {
         Ok(self.guard.objections.first().cloned())
     }
 
-    /// Takes the best start through the whole gate, so that a large system has a safe answer before any
-    /// trial refines it.
-    pub(super) fn guard_start(&mut self) -> Result<(), SearchError> {
+    /// Gets one candidate through the gate now, if a time limit may end before all repairs do. The
+    /// search can fall back on that one.
+    pub(super) fn secure_in_time(&mut self) -> Result<(), SearchError> {
+        if self.guard.last_passed().is_none()
+            && !self.has_time_for_gate(Share::Gate, REPAIRS_MAX as u32)
+        {
+            self.effort.ended = SearchEnd::Time;
+            self.within(Share::Gate, Self::secure_leader)?;
+        }
+        Ok(())
+    }
+
+    /// Takes the leader through the whole gate, so that there is a safe answer before any trial
+    /// refines it.
+    pub(super) fn secure_leader(&mut self) -> Result<(), SearchError> {
         while !self.guard.only_drops() {
             self.search.simplify_leader(&mut self.trials)?;
             if !self.guard_leader_until(Until::FirstObjection)? {
@@ -360,6 +386,7 @@ impl Run<'_> {
         // A leader that has passed during the generations keeps its findings as the winner.
         self.guard.turn_to(candidate);
 
+        let began = Instant::now();
         let mut checks = self.plan.method.checks.clone();
         checks.shared_sort_by_key(|check| Some(*check) != self.guard.strictest);
         for check in checks {
@@ -374,6 +401,7 @@ impl Run<'_> {
             self.show(if check == Check::Review { Phase::Reviewing } else { Phase::Stressing });
             self.check(check)?;
             self.guard.done.push(check);
+            self.guard.longest_round = self.guard.longest_round.max(began.elapsed());
             if self.guard.wants_another() && !had_objection {
                 self.guard.strictest = Some(check);
             }
@@ -478,8 +506,14 @@ impl Run<'_> {
             Mending::SoftenOrDrop
         };
 
-        self.show(Phase::Repairing);
         let (changes, setbacks) = self.guard.take_failed();
+        let reason = match setbacks.first() {
+            Some(setback) if setback.is_significant => format!("is worse {}", setback.text()),
+            Some(setback) => format!("may be worse {}", setback.text()),
+            None => "violates a constraint".to_owned(),
+        };
+        self.show(Phase::Repairing(format!("The best candidate is rejected. It {reason}.")));
+
         let passed = self.guard.passed.last().map(|passed| &passed.changes);
         let guilty = self.search.replace(&mut self.trials, &changes, mending, passed);
         let recorded = self.record();
