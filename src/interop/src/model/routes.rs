@@ -15,9 +15,6 @@ use super::kinds::{Kind, Sorted};
 const ROUTES_MAX: usize = 250;
 /// Kinds are split until at most this share of their operation's requests would take several routes.
 const IMPOSSIBLE_SHARE_MAX: f64 = 0.02;
-/// A kind in which no more requests would do so stays whole: its calls may have missed each other by
-/// chance.
-const IMPOSSIBLE_MIN: f64 = 1.0;
 /// So many of the most frequent calls may be no routes, as a lookup in a cache is none.
 const SKIPPED_MAX: usize = 8;
 
@@ -33,12 +30,13 @@ struct Routes {
 /// The kinds of one operation, with a kind for each route.
 pub(super) fn split(mut kinds: Vec<Kind>, sorted: &Sorted) -> Vec<Kind> {
     let requests: usize = kinds.iter().map(Kind::len).sum();
-    let mut routes: Vec<Routes> = kinds.iter().map(|kind| find(kind, sorted)).collect();
+    let allowed = (IMPOSSIBLE_SHARE_MAX * requests as f64).max(1.0);
+    let mut routes: Vec<Routes> = kinds.iter().map(|kind| find(kind, allowed, sorted)).collect();
 
     // The worst kind comes first. Its parts may be split again, since a request may make a second choice.
     while kinds.len() < ROUTES_MAX {
         let impossible = routes.iter().map(|routes| routes.impossible);
-        if impossible.clone().sum::<f64>() <= IMPOSSIBLE_SHARE_MAX * requests as f64 {
+        if impossible.clone().sum::<f64>() <= allowed {
             break;
         }
         let worst = impossible.enumerate().max_by(|first, second| first.1.total_cmp(&second.1));
@@ -46,14 +44,17 @@ pub(super) fn split(mut kinds: Vec<Kind>, sorted: &Sorted) -> Vec<Kind> {
 
         routes[worst].targets.truncate(ROUTES_MAX - kinds.len());
         let parts = by_route(&kinds[worst], &routes[worst].targets, sorted);
-        routes.splice(worst..=worst, parts.iter().map(|part| find(part, sorted)));
+        routes.splice(worst..=worst, parts.iter().map(|part| find(part, allowed, sorted)));
         kinds.splice(worst..=worst, parts);
     }
     kinds
 }
 
-/// The routes of a kind that independent draws would get most wrong; none if they all do well.
-fn find(kind: &Kind, sorted: &Sorted) -> Routes {
+/// The routes of a kind that independent draws would get most wrong, if any.
+///
+/// Among many rare calls, some miss each other by chance. So unless every request takes one of them,
+/// routes count only if they alone give more impossible requests than are `allowed`.
+fn find(kind: &Kind, allowed: f64, sorted: &Sorted) -> Routes {
     let requests = kind.complete.len();
     let mut callers: SortedMap<Target, Vec<usize>> = SortedMap::new();
     for (member, request) in kind.complete.iter().enumerate() {
@@ -84,7 +85,8 @@ fn find(kind: &Kind, sorted: &Sorted) -> Routes {
             }
         }
         let impossible = (1.0 - none - one) * requests as f64;
-        if impossible > best.impossible.max(IMPOSSIBLE_MIN) {
+        let least = if is_routed.contains(&false) { allowed } else { 1.0 };
+        if impossible > best.impossible.max(least) {
             best = Routes { targets: routes, impossible };
         }
     }

@@ -1,5 +1,7 @@
 //! Routes that exclude each other, and rare ones.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
 use super::*;
 
 fn model_of(traces: impl Iterator<Item = String>) -> Model {
@@ -48,6 +50,22 @@ fn independent_calls_stay_in_one_kind() {
         format!("1 - web page server 0 30\n{}", calls.join("\n"))
     }));
     assert_eq!(model.services[0].operations.len(), 1);
+}
+
+#[test]
+fn many_rare_independent_calls_are_not_taken_for_routes() {
+    let model = model_of((0..1_000_u32).map(|number| {
+        let is_made = |app: &u32| {
+            BuildHasherDefault::<DefaultHasher>::new().hash_one((number, app)) % 20 == 0
+        };
+        let calls: Vec<_> = (0..30)
+            .filter(is_made)
+            .map(|app| format!("{} 1 app{app} get server {app} 1", app + 2))
+            .collect();
+        format!("1 - web page server 0 40\n{}", calls.join("\n"))
+    }));
+    let kinds = model.services[0].operations.len();
+    assert!(kinds <= 12, "{kinds} kinds");
 }
 
 #[test]
