@@ -29,20 +29,25 @@ impl Bench {
         self.folder.path().join(name)
     }
 
-    fn command(&self, arguments: &[&str]) -> Command {
+    fn command(&self, input: &str, arguments: &[&str]) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_hms"));
         command.current_dir(self.folder.path()).env_remove("RAYON_NUM_THREADS");
-        command.args([self.subcommand, "campaign.toml"]).args(arguments);
+        command.args([self.subcommand, input]).args(arguments);
         command
     }
 
     pub(crate) fn run(&self, arguments: &[&str]) -> Output {
-        self.command(arguments).output().unwrap()
+        self.run_on("campaign.toml", arguments)
+    }
+
+    /// The same with another file or a folder in place of the campaign.
+    pub(crate) fn run_on(&self, input: &str, arguments: &[&str]) -> Output {
+        self.command(input, arguments).output().unwrap()
     }
 
     /// Starts the command with one job and gives it once `stored` is in its folder `out`.
     pub(crate) fn started(&self, out: &str, stored: &str) -> Child {
-        let mut command = self.command(&["--out", out, "--jobs", "1", "--json"]);
+        let mut command = self.command("campaign.toml", &["--out", out, "--jobs", "1", "--json"]);
         let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
         let begun = Instant::now();
         // Another process offers nothing to wait for but its files.

@@ -136,7 +136,7 @@ fn an_interrupt_keeps_what_was_found_and_ends_with_130() {
     );
     let ended = child.wait_with_output().unwrap();
     fails(&ended, 130, &["interrupted", "`hms evolve out` continues"]);
-    assert_eq!(json(&bench.run(&["--out", "out", "--resume", "--json"]))["ended"], "generations");
+    assert_eq!(json(&bench.run_on("out", &["--json"]))["ended"], "generations");
 }
 
 #[test]
@@ -152,6 +152,13 @@ fn a_search_with_enough_minutes_compares_its_winner_and_one_with_too_few_continu
     let found = json(&bench.run(&["--out", "out", "--resume", "--minutes", "1000", "--json"]));
     assert!(!found["chosen"][0]["against"].as_array().unwrap().is_empty());
     assert_eq!(found["recommended"]["name"], "default", "three seeds confirm nothing");
+
+    // With all its trials known, a search needs no time. It only has none to spare for repairs.
+    let hurried = json(&bench.run(&["--out", "out", "--fresh", "--minutes", "1e-9", "--json"]));
+    assert!(hurried["ended"].is_null(), "{hurried}");
+    let told = bench.run_on("out", &[]).stdout;
+    assert!(String::from_utf8_lossy(&told).starts_with("This search has ended."));
+    assert_eq!(json(&bench.run_on("out", &["--resume", "--json"]))["ended"], "generations");
 }
 
 #[test]

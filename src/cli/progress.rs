@@ -192,19 +192,25 @@ struct Countdown {
     end: WallInstant,
     /// What the stages after the present one need.
     for_later: Duration,
+    /// The end of `--minutes`.
+    deadline: Option<WallInstant>,
 }
 
 impl Countdown {
     /// A stage that takes longer than expected does not shorten the later ones.
     fn left(self, now: WallInstant) -> Duration {
-        self.end.saturating_duration_since(now).max(self.for_later)
+        let needed = self.end.saturating_duration_since(now).max(self.for_later);
+        self.deadline.map_or(needed, |deadline| needed.min(deadline.saturating_duration_since(now)))
     }
 
-    /// The same in words; `None` if nothing is left.
-    fn text(self, now: WallInstant) -> Option<String> {
+    /// The same in words. Nothing tells when a stage ends that has overrun.
+    fn text(self, now: WallInstant) -> String {
         let left = self.left(now);
-        let bound = if left == self.for_later { "at least" } else { "about" };
-        (!left.is_zero()).then(|| format!("{bound} {} left", rough_time(left)))
+        if left == self.for_later {
+            "this takes longer than expected".to_owned()
+        } else {
+            format!("about {} left", rough_time(left))
+        }
     }
 }
 
@@ -245,8 +251,9 @@ impl SearchBar {
         stage.trials += 1;
         self.bar.set_message(stage.text());
         self.lines.print_if_due(|| {
-            let left = stage.countdown.and_then(|countdown| countdown.text(WallInstant::now()));
-            let left = left.map(|left| format!("; {left}"));
+            let left = stage
+                .countdown
+                .map(|countdown| format!("; {}", countdown.text(WallInstant::now())));
             format!("{}: {}{}", self.bar.prefix(), stage.text(), left.unwrap_or_default())
         });
     }
@@ -262,7 +269,9 @@ impl SearchBar {
         self.bar.set_position(progress.done);
         let end = WallInstant::now().checked_add(progress.time_left);
         let end = end.filter(|_| !progress.time_left.is_zero());
-        let countdown = end.map(|end| Countdown { end, for_later: progress.time_for_later });
+        let deadline = self.time_limit.deadline();
+        let countdown =
+            end.map(|end| Countdown { end, for_later: progress.time_for_later, deadline });
         self.bar.set_style(match countdown {
             Some(countdown) => style_with(move |_| countdown.left(WallInstant::now())),
             None => style(Some(self.time_limit)),
@@ -278,9 +287,9 @@ impl SearchBar {
             Phase::Polishing => "trying single changes of the best candidate".to_owned(),
             Phase::Stressing => "trying other faults on the best candidate".to_owned(),
             Phase::Reviewing => "reviewing the best candidate".to_owned(),
-            Phase::Repairing(rejection) => {
-                self.print_if_long(&rejection);
-                "repairing the rejected candidate".to_owned()
+            Phase::Rejecting(reason) => {
+                self.print_if_long(&reason);
+                "replacing the rejected candidate".to_owned()
             }
             Phase::Choosing => "choosing the fewest changes".to_owned(),
             Phase::Confirming => "confirming on held-out seeds".to_owned(),
@@ -387,14 +396,17 @@ mod tests {
     fn a_stage_that_overruns_leaves_the_time_of_the_later_ones_on_the_countdown() {
         let minutes = Duration::from_mins;
         let now = WallInstant::now();
-        let countdown = Countdown { end: now + minutes(10), for_later: minutes(8) };
+        let countdown = Countdown { end: now + minutes(10), for_later: minutes(8), deadline: None };
         assert_eq!(
             [1, 9, 30].map(|past| countdown.left(now + minutes(past))),
             [9, 8, 8].map(minutes)
         );
         assert_eq!(
-            [1, 9].map(|past| countdown.text(now + minutes(past)).unwrap()),
-            ["about 9 minutes left", "at least 8 minutes left"]
+            [1, 9].map(|past| countdown.text(now + minutes(past))),
+            ["about 9 minutes left", "this takes longer than expected"]
         );
+
+        let limited = Countdown { deadline: Some(now + minutes(12)), ..countdown };
+        assert_eq!(limited.text(now + minutes(9)), "about 3 minutes left");
     }
 }

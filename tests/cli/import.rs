@@ -392,7 +392,11 @@ fn a_check_names_what_differs_and_gives_no_verdict_on_few_traces() {
     bench.write("later.csv", &spans(120, 60).replace(",db,", ",cache,"));
     let later = hms(&bench, "check my.toml --against later.csv --plot it.svg");
     later.fails(7, &["differs"]);
-    for part in ["more than 20 %: p50, p95.", "Services that differ (*): web, cache."] {
+    for part in [
+        "more than 20 %: p50 is ",
+        "ms in the traces; p95 is ",
+        "Services that differ (*): web, cache.",
+    ] {
         assert!(later.stdout.contains(part), "no `{part}` in:\n{}", later.stdout);
     }
     bench.write("few.csv", &spans(12, 20));

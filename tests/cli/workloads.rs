@@ -37,6 +37,17 @@ fn a_search_of_imported_manifests_cures_their_releases() {
 }
 
 #[test]
+fn an_import_says_that_it_has_no_mesh_until_a_namespace_asks_for_sidecars() {
+    let namespace = "apiVersion: v1\nkind: Namespace\n\
+        metadata: {name: shop, labels: {istio-injection: enabled}}\n";
+    let bench = with_files(&[("web.yaml", WEB), ("namespace.yaml", namespace)]);
+    let notes = |files| hms(&bench, &format!("import {files} --out my.toml --force --details"));
+    assert!(notes("web.yaml").ok().contains("no mesh"));
+    assert!(!notes("web.yaml namespace.yaml").ok().contains("no mesh"));
+    assert!(read(&bench, "my.stack.toml").contains("istio"));
+}
+
+#[test]
 fn a_setting_is_a_gene_only_where_the_scenario_lets_it_matter() {
     let bench = Bench::new();
     let cures = [

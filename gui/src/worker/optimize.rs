@@ -220,7 +220,7 @@ impl Watch<'_> {
                     Phase::Stressing | Phase::Reviewing => {
                         "Looking for faults under which the best candidate is worse…"
                     }
-                    Phase::Repairing(rejection) => &format!("{rejection} Repairing it…"),
+                    Phase::Rejecting(reason) => &format!("{reason} Replacing it…"),
                     Phase::Choosing => CHOOSING,
                     Phase::Confirming => CONFIRMING,
                     Phase::Explaining => "Measuring what each change gives…",

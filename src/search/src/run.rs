@@ -122,12 +122,13 @@ fn search(
             files::write_best_so_far(&folder.path, plan, run.best_so_far(), Some(report))
                 .map_err(EvolveError::from)?;
         }
-        if performed.is_err() && run.result.is_some() && plan.analysis.is_some() {
-            report = Some("The verdict is complete. Add --analyze for the analysis.".to_owned());
-        }
         performed.map(|()| run)
     });
 
+    if plan.analysis.is_some() {
+        let lines = ["Add --analyze for the analysis.".to_owned()].into_iter().chain(report);
+        report = Some(lines.collect::<Vec<_>>().join("\n"));
+    }
     let best = files::best_so_far(&folder.path);
     let folder = folder.path.clone();
     match result {

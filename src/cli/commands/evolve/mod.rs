@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use hms_inputs::text_files::read_text;
 use hms_lab::evolve::{Options, Start};
 use hms_search::folder::StoredResult;
-use hms_search::{Baselines, CampaignError, EvolveError, Launch, SearchError};
+use hms_search::{Baselines, CampaignError, EvolveError, Launch, SearchEnd, SearchError};
 use hms_search::{REPORT, RESULT_FILE};
 use serde_json::json;
 
@@ -41,7 +41,7 @@ best/so-far.toml is the best configuration so far. After Ctrl-C it also names th
 first command; with --out, add --resume. Edited files get a new folder. --fresh starts again, and does not repeat trials whose results are in the folder.
 
 --minutes bounds the whole command. A search that is short of time first gets one candidate through the checks for harm, and then \
-improves it. If none passes in time, there is no verdict. To improve on a verdict that the limit has hurried, repeat the command without it.
+improves it. If none passes in time, there is no verdict. `hms evolve FOLDER --resume` improves on a verdict that the limit has hurried.
 
 Exit codes: 0 ok, 1 a file is damaged or nothing was chosen, 2 a file or flag is wrong, or nothing fails, 5 the time was up before the verdict, 130 interrupted.
 --json prints one object. For a scenario:
@@ -338,7 +338,9 @@ fn go_on(arguments: &Arguments, launch: &Launch) -> Result<(), Failure> {
     let is_repeated = arguments.fresh || arguments.out.is_some();
     let has_work = is_repeated || arguments.pilot || arguments.analysis().is_some();
     let result = if is_repeated { Ok(None) } else { StoredResult::read(folder) };
-    if let Some(result) = result.map_err(SearchError::from)?.filter(|_| !has_work) {
+    let is_hurried = |result: &StoredResult| result.findings.effort.ended == SearchEnd::Time;
+    let is_final = |result: &StoredResult| !has_work && !(arguments.resume && is_hurried(result));
+    if let Some(result) = result.map_err(SearchError::from)?.filter(is_final) {
         if arguments.json {
             return print_stored_answer(folder);
         }

@@ -19,6 +19,7 @@ use crate::plan::request::Request;
 use crate::plan::{SearchError, SearchPlan};
 use crate::storage::no_recommendation::NoRecommendation;
 
+use super::files::RESULT_FILE;
 use super::upgrade;
 
 pub(crate) const FILE: &str = "launch.json";
@@ -120,7 +121,9 @@ impl Launch {
 /// have left the folder without its inputs.
 pub fn command_to_continue(folder: &Path) -> String {
     if folder.join(FILE).is_file() {
-        format!("`hms evolve {}`", quoted(folder))
+        // Without the flag, a folder that has a verdict only prints it.
+        let flag = if folder.join(RESULT_FILE).is_file() { " --resume" } else { "" };
+        format!("`hms evolve {}{flag}`", quoted(folder))
     } else {
         format!("its `hms evolve` command with --out {} --resume", quoted(folder))
     }

@@ -98,9 +98,12 @@ impl Run<'_> {
             && self.has_time_for_gate(share, rounds)
     }
 
-    /// The same by the clock alone.
+    /// The same by the clock alone. If not, the search counts as hurried.
     pub(super) fn has_time_for_gate(&self, share: Share, rounds: u32) -> bool {
-        self.allowance_before_gate(share, rounds).until.is_none_or(|until| Instant::now() <= until)
+        let Allowance { until, .. } = self.allowance_before_gate(share, rounds);
+        let is_late = until.is_some_and(|until| Instant::now() > until);
+        self.is_hurried.update(|is_hurried| is_hurried || is_late);
+        !is_late
     }
 
     /// The trials of this search so far. None counts twice.

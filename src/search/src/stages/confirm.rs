@@ -8,7 +8,6 @@ use hms_machine::Seed;
 use hms_study::outcomes::difference::pairs_for_power;
 use hms_study::outcomes::{Stopped, Weights};
 
-use super::evolve::SearchEnd;
 use super::verdict::{Comparison, Confirmation, Finding, Hearing};
 use super::{Phase, Run};
 use crate::genes::space::Changes;
@@ -163,7 +162,7 @@ impl Run<'_> {
         let fewest = if self.plan.is_sliced() { CASES_MIN } else { seeds.held_out_min };
         let in_time = (self.pace().verdict_trials_in(time_left) / 3).max(fewest);
         if in_time < needed {
-            self.effort.ended = SearchEnd::Time;
+            self.is_hurried.set(true);
         }
         needed.min(in_time)
     }

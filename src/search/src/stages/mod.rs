@@ -33,6 +33,7 @@ pub(crate) mod second_replicas;
 mod unfinished;
 pub(crate) mod verdict;
 
+use std::cell::Cell;
 use std::ops::Range;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -75,8 +76,8 @@ pub enum Phase {
     Stressing,
     /// It reviews the best candidate under single faults.
     Reviewing,
-    /// It looks for milder forms of a candidate that the gate has rejected; the sentence says why.
-    Repairing(String),
+    /// It replaces a candidate that the gate has rejected; the sentences say why.
+    Rejecting(String),
     /// It chooses the winner and removes needless changes.
     Choosing,
     /// It compares the winner with the baseline on held-out seeds.
@@ -160,6 +161,8 @@ pub(crate) struct Run<'a> {
     polishing: Polishing,
     /// What the budget has left no room for, in sentences.
     shortfalls: Vec<String>,
+    /// Whether it has left anything out for lack of time.
+    is_hurried: Cell<bool>,
 }
 
 impl<'a> Run<'a> {
@@ -194,6 +197,7 @@ impl<'a> Run<'a> {
             read: read_before..read_before,
             polishing: Polishing::default(),
             shortfalls: Vec::new(),
+            is_hurried: Cell::new(false),
         })
     }
 
@@ -219,11 +223,16 @@ impl<'a> Run<'a> {
                 Stage::Contest => self.contest()?,
             }
 
+            if self.is_hurried.get() || self.trials.table.was_late() {
+                self.effort.ended = SearchEnd::Time;
+            }
+
             // The contest runs trials after the result is made.
             self.read.end = self.trials.table.trials_read();
             let trials = self.trials_read();
             if let Some(result) = &mut self.result {
                 result.effort.trials = result.effort.trials.max(trials);
+                result.effort.ended = self.effort.ended;
             }
         }
         Ok(())

@@ -1,8 +1,5 @@
 //! Gives the polishing of the leader its budget: after the generations, and after a rejection.
 
-use std::time::Instant;
-
-use super::evolve::SearchEnd;
 use super::{Phase, Run};
 use crate::genes::space::Changes;
 use crate::plan::SearchError;
@@ -94,9 +91,6 @@ impl Run<'_> {
             is_outdated: false,
             has_ended: end.is_some(),
         };
-        if allowance.until.is_some_and(|until| Instant::now() >= until) {
-            self.effort.ended = SearchEnd::Time;
-        }
         self.search.close_generation(&self.trials);
         self.record()
     }

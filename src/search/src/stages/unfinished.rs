@@ -1,6 +1,7 @@
 //! What a search knows if it has to end before its verdict.
 
 use super::Run;
+use super::guard::objection_text;
 use crate::genes::space::Changes;
 use crate::plan::change::stored_changes;
 use crate::plan::conditions::Condition;
@@ -28,7 +29,7 @@ impl Run<'_> {
 
         let rejection = self.guard.rejected.iter().rfind(|rejected| rejected.changes == *best);
         let objections = rejection.map_or(self.guard.objections_to(best), |known| &known.setbacks);
-        lines.extend(objections.first().map(|setback| format!("It is worse {}.", setback.text())));
+        lines.extend(objections.first().map(objection_text));
 
         let is_missing = |check: &&Check| !self.guard.has_checked(best, **check);
         let missing = self.plan.method.checks.iter().filter(is_missing).map(|check| check.name());

@@ -130,11 +130,11 @@ fn an_interrupted_review_leaves_a_report_of_the_best_candidate_and_of_the_checks
 fn a_time_limit_with_room_for_few_repairs_has_a_candidate_checked_before_polishing() {
     let plan = plan();
     let cache = Cache::new();
-    let search = |hours: u64| {
+    let search = |hours: Option<u64>| {
         let phases = RefCell::new(Vec::new());
         let surroundings = Surroundings {
             show: &|progress| phases.borrow_mut().push(progress.phase),
-            time: Some(Duration::from_hours(hours)),
+            time: hours.map(Duration::from_hours),
             ..Surroundings::quiet(&|_| Ok(()))
         };
         let table = Table::new(&cache, 1, &|_| true).unwrap();
@@ -145,11 +145,14 @@ fn a_time_limit_with_room_for_few_repairs_has_a_candidate_checked_before_polishi
 
         let is_either = |phase: &Phase| matches!(phase, Phase::Reviewing | Phase::Polishing);
         let first = phases.take().into_iter().find(is_either);
-        (matches!(first, Some(Phase::Reviewing)), run.effort.ended == SearchEnd::Time)
+        let is_checked_first = matches!(first, Some(Phase::Reviewing));
+        (is_checked_first, run.effort.ended == SearchEnd::Time, run.effort.trials)
     };
 
-    assert_eq!(search(6), (true, true));
-    assert_eq!(search(100), (false, false));
+    assert!(matches!(search(Some(6)), (true, true, _)));
+    let unlimited = search(None);
+    assert!(matches!(unlimited, (false, false, _)));
+    assert_eq!(search(Some(100)), unlimited);
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! What the gate finds, and how a rejected candidate is repaired.
 
+use std::cell::RefCell;
+
 use hms_inputs::{Inputs, Texts};
 use hms_machine::{Duration, Seed};
 use hms_scenario::model::EpisodeKind;
@@ -20,7 +22,8 @@ use crate::rating::rate;
 use crate::rating::screening::Stall;
 use crate::rating::trials::Trials;
 use crate::stages::attack::{Breadth, find_weaknesses};
-use crate::stages::{Run, Surroundings};
+use crate::stages::evolve::SearchEnd;
+use crate::stages::{Phase, Run, Surroundings};
 use crate::stress::counter_cases::{PASSING_LEVELS, at_level};
 use crate::stress::faults::{Fault, LEVELS, Site};
 
@@ -137,6 +140,37 @@ fn a_repaired_probe_still_gains_and_does_no_harm_at_any_length_of_a_stall() {
             assert!(rise.size(Severity::Harm) < 1.0, "{level}: {rise:?}");
         }
     });
+}
+
+#[test]
+fn without_time_for_a_repair_the_gate_says_why_it_rejects_and_takes_an_earlier_candidate() {
+    let plan = plan(1);
+    let probe = plan.genes().iter().position(|gene| gene.setting.name == "supervisor.probe_every");
+    let probe = probe.unwrap();
+    let period = plan.genes()[probe].nearest_to(Value::Duration(Duration::from_millis(500)));
+    let mild = Changes::from([(probe, period)]);
+
+    let phases = RefCell::new(Vec::new());
+    let surroundings = Surroundings {
+        show: &|progress| phases.borrow_mut().push(progress.phase),
+        time: Some(std::time::Duration::from_mins(90)),
+        ..Surroundings::quiet(&|_| Ok(()))
+    };
+    with_trials(&plan, |trials| {
+        let mut run = Run::begin(trials, 0, surroundings).unwrap();
+        run.guard.longest_round = std::time::Duration::from_hours(1);
+        for winner in [mild.clone(), hasty(&plan)] {
+            let sample = plan.seeds.validation_sample();
+            run.finalists = rate(&mut run.trials, &run.search.scoring, &[winner], sample).unwrap();
+            run.perform(&[Stage::Guard]).unwrap();
+            assert_eq!(*run.winner(), mild);
+        }
+        assert_eq!(run.effort.ended, SearchEnd::Time);
+    });
+
+    let last = phases.borrow_mut().pop();
+    let names_fault = matches!(&last, Some(Phase::Rejecting(why)) if why.contains("is worse when"));
+    assert!(names_fault, "{last:?}");
 }
 
 /// The candidate with these changes, each as its place, its setting and its value in words.

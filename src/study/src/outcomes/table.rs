@@ -69,6 +69,8 @@ pub struct Table<'a> {
     allowance: Mutex<Allowance>,
     /// Whether the allowance has stopped a trial.
     is_spent: AtomicBool,
+    /// Whether the clock has ever done so.
+    was_late: AtomicBool,
     /// Ids of the spare trials that nobody has read yet. They count as progress then.
     unread: Mutex<BTreeSet<String>>,
     /// Ids of all trials that were read.
@@ -105,6 +107,7 @@ impl<'a> Table<'a> {
             reused: AtomicU64::new(0),
             allowance: Mutex::default(),
             is_spent: AtomicBool::new(false),
+            was_late: AtomicBool::new(false),
             unread: Mutex::default(),
             read: Mutex::default(),
             log: Mutex::default(),
@@ -163,6 +166,11 @@ impl<'a> Table<'a> {
             Err(_) if is_spent => Ok(None),
             result => result.map(Some),
         }
+    }
+
+    /// Whether the end of an allowance's time has stopped any trial.
+    pub fn was_late(&self) -> bool {
+        self.was_late.load(Ordering::Relaxed)
     }
 
     /// The wall-clock seconds by which a new trial of about this size has delayed its batch so far,
@@ -241,6 +249,7 @@ impl<'a> Table<'a> {
             let is_late = until.is_some_and(|until| Instant::now() >= until);
             let is_wanted = (self.watch)(step);
             if is_wanted && is_late {
+                self.was_late.store(true, Ordering::Relaxed);
                 self.is_spent.store(true, Ordering::Relaxed);
             }
             is_wanted && !is_late

@@ -187,7 +187,7 @@ impl SearchResult {
             text += " Your settings meet the SLOs, so the objective was the error rate.";
         }
         if self.effort.ended == SearchEnd::Time {
-            text += " The time limit ended the search early.";
+            text += " The search had to save time, and may gain more without its limit.";
         }
         text
     }

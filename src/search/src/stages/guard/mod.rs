@@ -13,7 +13,6 @@ use hms_study::outcomes::difference::{LEVEL, p_above};
 use hms_study::outcomes::{Cases, Judged, Rise, Setback, Size, Stopped};
 
 use super::attack::StressTest;
-use super::evolve::SearchEnd;
 use super::evolve::race::NO_GROWTH;
 use super::evolve::repair::Mending;
 use super::{Phase, Run};
@@ -177,6 +176,12 @@ impl Guard {
     }
 }
 
+/// What a setback says of a candidate, in a sentence.
+pub(super) fn objection_text(setback: &Setback) -> String {
+    let verb = if setback.is_significant { "is" } else { "may be" };
+    format!("It {verb} worse {}.", setback.text())
+}
+
 impl Run<'_> {
     /// Checks the winner, and chooses another until one passes or the budget ends.
     pub(super) fn guard(&mut self) -> Result<(), SearchError> {
@@ -234,11 +239,8 @@ impl Run<'_> {
             return Ok(false);
         }
         let Some((earlier, _)) = self.earlier_winner()? else { return Ok(false) };
-        if is_late {
-            self.effort.ended = SearchEnd::Time;
-        }
 
-        let (changes, setbacks) = self.guard.take_failed();
+        let (changes, setbacks) = self.take_rejected();
         let mut guilty = changes.clone();
         guilty.retain(|gene, value| earlier.changes.get(gene) != Some(value));
         self.guard.rejected.push(Rejected { changes, guilty, setbacks });
@@ -269,9 +271,6 @@ impl Run<'_> {
         // With more time, the same search would go on. A verdict on the baseline would only hide that.
         if self.guard.tolerance == Tolerance::Picked || (is_late && winner.is_none()) {
             return Err(EvolveError::BudgetSpent.into());
-        }
-        if is_late {
-            self.effort.ended = SearchEnd::Time;
         }
 
         let Some((rated, passed)) = winner else {
@@ -322,7 +321,6 @@ impl Run<'_> {
         if self.guard.last_passed().is_none()
             && !self.has_time_for_gate(Share::Gate, REPAIRS_MAX as u32)
         {
-            self.effort.ended = SearchEnd::Time;
             self.within(Share::Gate, Self::secure_leader)?;
         }
         Ok(())
@@ -399,9 +397,10 @@ impl Run<'_> {
             }
 
             self.show(if check == Check::Review { Phase::Reviewing } else { Phase::Stressing });
-            self.check(check)?;
-            self.guard.done.push(check);
+            let checked = self.check(check);
             self.guard.longest_round = self.guard.longest_round.max(began.elapsed());
+            checked?;
+            self.guard.done.push(check);
             if self.guard.wants_another() && !had_objection {
                 self.guard.strictest = Some(check);
             }
@@ -491,6 +490,15 @@ impl Run<'_> {
         Ok(())
     }
 
+    /// Takes the candidate that has just failed away, with the objections to it, and shows the first.
+    fn take_rejected(&mut self) -> (Changes, Vec<Setback>) {
+        let (changes, setbacks) = self.guard.take_failed();
+        let reason =
+            setbacks.first().map_or("It violates a constraint.".to_owned(), objection_text);
+        self.show(Phase::Rejecting(format!("The best candidate is rejected. {reason}")));
+        (changes, setbacks)
+    }
+
     /// Rejects the candidate that has just failed, and lets the search repair it.
     fn reject(&mut self) -> Result<(), SearchError> {
         // A part of the candidate is likelier to pass than a milder form, so the last rounds go to
@@ -506,14 +514,7 @@ impl Run<'_> {
             Mending::SoftenOrDrop
         };
 
-        let (changes, setbacks) = self.guard.take_failed();
-        let reason = match setbacks.first() {
-            Some(setback) if setback.is_significant => format!("is worse {}", setback.text()),
-            Some(setback) => format!("may be worse {}", setback.text()),
-            None => "violates a constraint".to_owned(),
-        };
-        self.show(Phase::Repairing(format!("The best candidate is rejected. It {reason}.")));
-
+        let (changes, setbacks) = self.take_rejected();
         let passed = self.guard.passed.last().map(|passed| &passed.changes);
         let guilty = self.search.replace(&mut self.trials, &changes, mending, passed);
         let recorded = self.record();
