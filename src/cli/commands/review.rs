@@ -132,7 +132,10 @@ fn summary(review: &Review) -> String {
         };
         let _ = writeln!(text, "\n{number}. {}", paint(style, &finding.title()));
         let details = [
-            ("cost", Some(finding.cost.clone())),
+            (
+                if finding.kind == Kind::Better { "gain" } else { "cost" },
+                Some(finding.cost.clone()),
+            ),
             ("why", finding.why.clone()),
             ("setting", finding.setting.clone()),
         ];

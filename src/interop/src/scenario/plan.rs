@@ -312,10 +312,9 @@ fn load_rates(model: &Model, assumed: f64, options: &Options, notes: &mut Notes)
         );
         notes.push(Note::new(NoteKind::Measured, text, None));
     } else if options.knows_sampling {
-        notes.assumed(format!(
-            "the traces are {} % of all requests, as you have stated",
-            number(100.0 * options.sampling)
-        ));
+        let share = number(100.0 * options.sampling);
+        let text = format!("the traces are {share} % of all requests, as you have stated");
+        notes.push(Note::new(NoteKind::Read, text, None));
     } else {
         notes.push(Unstated::Sampling.into());
     }

@@ -99,7 +99,7 @@ impl Review {
         let left_out = match self.services_left_out {
             0 => String::new(),
             count => format!(
-                "\nNo fault was tried at {} that the change does not reach, or that are far from it.",
+                "\nNo fault was tried at {}: they are far from the change, or outside its sample.",
                 counted(count, "service")
             ),
         };
