@@ -142,8 +142,10 @@ fn change_ui(
         ui.add(Label::new(small(native)).truncate());
         ui.add_space(5.0);
     }
-    if is_selected && !change.evidence.is_empty() {
-        ui.label(small(change.evidence.join(" ")).color(Colors::of(ui).text));
+    let doubt = change.doubt().filter(|_| has_share).unwrap_or_default();
+    let evidence = if is_selected { change.evidence.join(" ") } else { doubt.to_owned() };
+    if !evidence.is_empty() {
+        ui.label(small(evidence).color(Colors::of(ui).text));
         ui.add_space(5.0);
     }
     response.clicked()

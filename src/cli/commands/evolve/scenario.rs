@@ -13,7 +13,7 @@ use hms_machine::Seed;
 use hms_machine::format::grouped;
 use hms_machine::sort::SharedSort;
 use hms_search::folder::StoredResult;
-use hms_search::{BEST, REPORT, Workers};
+use hms_search::{BEST, REPORT, SearchEnd, Workers};
 use hms_search::{
     CANDIDATE, Change, Gene, Pick, Request, SearchError, SearchPlan, SearchResult, WORST_FAULTS,
 };
@@ -276,6 +276,7 @@ fn summary(answer: &SearchResult) -> String {
     text += &list_of_changes(answer);
     if answer.is_confirmed() {
         text += &list_of_prices(answer);
+        text += &output::notes(answer.note_on_sample.as_slice());
     }
     for (heading, sentences) in answer.offers().into_iter().chain(answer.obstacles()) {
         let _ = writeln!(text, "\n{heading}:");
@@ -325,6 +326,9 @@ fn list_of_changes(answer: &SearchResult) -> String {
         let _ = writeln!(text, "  {:>width$}{}", share(change), change.sentence());
         if let Some(native) = change.native() {
             let _ = writeln!(text, "  {:width$}{}", "", paint(Style::Dim, &native));
+        }
+        if let Some(doubt) = change.doubt().filter(|_| answer.is_confirmed()) {
+            let _ = writeln!(text, "  {:width$}{doubt}", "");
         }
     }
     text
@@ -387,6 +391,9 @@ fn useful_next(
         commands.extend(answer.systems.iter().map(export));
     }
     commands.extend(other_point);
+    if answer.effort.ended == SearchEnd::Time {
+        commands.push(format!("hms evolve {} --resume  # search on", quoted(&answer.folder)));
+    }
     commands
 }
 

@@ -11,6 +11,9 @@ use serde_json::json;
 use super::SearchPlan;
 use crate::genes::space::{Changes, Gene};
 
+/// The evidence for a change whose own gain the held-out cases do not show.
+pub(crate) const DOUBT: &str = "The held-out cases do not confirm that this change cuts errors.";
+
 /// A parameter that the winner has otherwise than the baseline.
 #[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct Changed {
@@ -146,6 +149,11 @@ impl Change {
         share_text(self.share, self.may_be_idle)
     }
 
+    /// The part of its evidence that speaks against its share.
+    pub fn doubt(&self) -> Option<&'static str> {
+        doubt_in(&self.evidence, self.share)
+    }
+
     /// The change with the key and the values of a stack file.
     pub fn parameter(&self) -> Changed {
         let from =
@@ -181,6 +189,11 @@ impl StoredChange {
     /// See [`Change::share_text`].
     pub fn share_text(&self) -> String {
         share_text(self.share, self.may_be_idle)
+    }
+
+    /// See [`Change::doubt`].
+    pub fn doubt(&self) -> Option<&'static str> {
+        doubt_in(&self.evidence, self.share)
     }
 
     /// The position of its value in a gene, if it is a change of that gene.
@@ -261,6 +274,11 @@ pub(crate) fn stored_changes(plan: &SearchPlan, changes: &Changes) -> Vec<Stored
 fn row_of(baseline: &Configuration, name: &str) -> &'static Setting {
     let native = hms_settings::settings_of(baseline).into_iter().find(|row| row.name == name);
     native.or(hms_settings::setting(name)).expect("every parameter has a row")
+}
+
+/// A safeguard claims no share that could be doubted.
+fn doubt_in(evidence: &[String], share: f64) -> Option<&'static str> {
+    (share > 0.0 && evidence.iter().any(|sentence| sentence == DOUBT)).then_some(DOUBT)
 }
 
 fn except_for(places: &[String]) -> Option<String> {

@@ -51,7 +51,7 @@ fn line(name: &str, values: &[f64], factor: f64) -> ChartCurve {
 fn diversity(generations: &Rows<'_>) -> Option<(String, Chart)> {
     let values = generations.numbers("diversity");
     let finding = format!(
-        "In the end, two members differed in {} of their changes.",
+        "In the last generation, two candidates differed in {} of their changes, on average.",
         percent(*values.last()?)
     );
     let chart = Chart {

@@ -9,7 +9,7 @@ pub(crate) mod study;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use hms_machine::format::compact;
+use hms_machine::format::{compact, counted};
 use hms_settings::System;
 use hms_study::outcomes::Setback;
 use hms_study::units::{percent, time_text};
@@ -57,6 +57,8 @@ pub struct SearchResult {
     pub start_warning: Option<String>,
     /// What the search has assumed or left out.
     pub assumptions: Vec<String>,
+    /// Says at which services the winner was checked for harm, if not at all that it changes.
+    pub note_on_sample: Option<String>,
     /// What HMS has added to a published algorithm, or that it has added nothing.
     pub additions: Option<String>,
     /// Whether the scenario has a closed load.
@@ -203,7 +205,7 @@ impl SearchResult {
         let of_settings: BTreeSet<&str> =
             self.changes.iter().filter_map(|change| change.gene.setting.note).collect();
         let mut notes: Vec<String> = of_settings.into_iter().map(str::to_owned).collect();
-        notes.extend(self.assumptions.iter().cloned());
+        notes.extend(self.assumptions.iter().chain(&self.note_on_sample).cloned());
         notes.extend(self.additions.clone());
         notes.extend(self.baseline_note.clone());
         let restores = |outcome: &Outcome| outcome.objective.column().starts_with("restore");
@@ -344,7 +346,7 @@ impl SearchResult {
         let by_fault = self.confirmation.family.iter().flat_map(|family| &family.by_fault);
         let by_fault = by_fault.map(|kind| {
             [
-                format!("error rate when {}", kind.fault),
+                format!("error rate when {} ({})", kind.fault, counted(kind.cases, "case")),
                 percent(kind.baseline),
                 percent(kind.optimized),
             ]

@@ -12,6 +12,7 @@ use hms_study::units::{percent, time_text};
 use crate::genes::attempts::{adds_attempts, most_attempts};
 use crate::genes::space::{CALLEES_NAMED, Changes, Gene, Space};
 use crate::genes::traced;
+use crate::plan::change::DOUBT;
 use crate::plan::conditions::Condition;
 use crate::rating::trials::{BASELINE, Trials};
 use crate::stages::answer::family::{ByFault, by_fault};
@@ -63,8 +64,7 @@ fn benefit(
             )));
         }
     }
-    let doubt = "The held-out cases do not confirm that this change cuts errors.";
-    Ok(space.scenario.episodes.is_some().then(|| doubt.to_owned()))
+    Ok(space.scenario.episodes.is_some().then(|| DOUBT.to_owned()))
 }
 
 /// The kinds of episode in which the winner has visibly fewer errors than the rest of its changes,

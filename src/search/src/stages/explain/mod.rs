@@ -87,7 +87,6 @@ impl Run<'_> {
 
         self.effort.trials = self.effort.trials.max(self.trials_read());
         let mut assumptions = plan.assumptions();
-        assumptions.extend(self.guard.note_on_sample.clone());
         let lacks_trials = self.polishing.has_steps_left() && self.effort.ended != SearchEnd::Time;
         assumptions.extend(lacks_trials.then(|| STEPS_ARE_LEFT.to_owned()));
         assumptions.append(&mut self.shortfalls);
@@ -102,6 +101,7 @@ impl Run<'_> {
             baseline_note: plan.baseline_note(),
             start_warning: plan.start_warning().filter(|_| !is_clean_without_faults),
             assumptions,
+            note_on_sample: self.guard.note_on_sample.clone(),
             additions: plan.note_on_additions(),
             next_steps,
             has_closed_load: scenario
