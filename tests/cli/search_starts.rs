@@ -47,8 +47,8 @@ fn services_whose_values_differ_still_have_one_gene() {
             plan["genes"].as_array().unwrap().iter().rfind(|gene| gene["setting"] == setting);
         ["place", "baseline"].map(|key| gene.unwrap()[key].as_str().unwrap().to_owned())
     };
-    assert_eq!(widest("probes.readiness_period_seconds"), ["6 services", "10 to 20"]);
-    assert_eq!(widest("retry.attempts"), ["calls to 5 services", "3 to 5"]);
+    assert_eq!(widest("probes.readiness_period_seconds"), ["6 services", "between 10 and 20"]);
+    assert_eq!(widest("retry.attempts"), ["calls to 5 services", "between 3 and 5"]);
 }
 
 #[test]

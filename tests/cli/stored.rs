@@ -561,7 +561,7 @@ fn a_search_that_was_interrupted_with_a_leader_has_its_tables_and_is_completed()
     assert!(history().contains(leader));
     bench
         .hms(&["export", "unfinished", "--to", "haproxy"])
-        .fails(2, &["has not ended", "--resume"]);
+        .fails(2, &["has not ended", "`hms evolve unfinished` continues it"]);
     json_of(&bench, "run stalls.toml --stack unfinished/best/so-far.toml --out run-so-far");
 
     let search = "evolve stalls.toml --genes supervisor --trials 100 --no-stress";
