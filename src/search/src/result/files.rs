@@ -26,11 +26,11 @@ use crate::stages::attack::StressTest;
 use crate::storage::tables::{
     CURVES, FAULTS, FOR_IOHANALYZER, FRONT, GENERATIONS, HISTORY, LEADERS, TRIALS, VERDICT,
 };
-use crate::storage::{BASE_STACK, CAMPAIGN, EvolveError, SCENARIO_SEARCH, SEARCHES, TRIAL_LOG};
+use crate::storage::{
+    BASE_STACK, CAMPAIGN, EvolveError, LAUNCH, RESULT_FILE, SCENARIO_SEARCH, SEARCHES, TRIAL_LOG,
+};
 use crate::stress::files::scenario_files;
 
-/// The file with the result as data.
-pub const RESULT_FILE: &str = "answer.json";
 /// The name, in `best`, of a winner that is not recommended.
 pub const CANDIDATE: &str = "candidate";
 /// The scenario with the faults under which the winner is worst, if it is worse than the baseline.
@@ -108,16 +108,9 @@ pub(crate) fn take_back(folder: &Path) {
         return;
     }
     // The refusal is the error to report.
-    for name in [
-        SCENARIO_SEARCH,
-        CAMPAIGN,
-        TRIAL_LOG,
-        BASE_STACK,
-        LEDGER,
-        launch::FILE,
-        METHOD_FILE,
-        DATE_FILE,
-    ] {
+    for name in
+        [SCENARIO_SEARCH, CAMPAIGN, TRIAL_LOG, BASE_STACK, LEDGER, LAUNCH, METHOD_FILE, DATE_FILE]
+    {
         let _ = files::remove(&folder.join(name));
     }
     let _ = std::fs::remove_dir(folder.join(SEARCHES));

@@ -10,7 +10,6 @@ use hms_results::Columns;
 use hms_trial::ObjectiveKind;
 use serde::Deserialize;
 
-use super::files::RESULT_FILE;
 use super::recommendation::{Stored, Verdict};
 use super::upgrade;
 pub use super::upgrade::{check_stack_file, has_ended};
@@ -28,9 +27,9 @@ use crate::stages::attack::StressTest;
 use crate::stages::explain::held_back::HeldBack;
 use crate::stages::front::Point;
 use crate::stages::verdict::{Comparison, Outcome};
-use crate::storage::SCENARIO_SEARCH;
 use crate::storage::no_recommendation::NoRecommendation;
 use crate::storage::tables::{GENERATIONS, HISTORY};
+use crate::storage::{RESULT_FILE, SCENARIO_SEARCH};
 
 /// A candidate that a search has tried. Its figures are means over the seeds that it ran.
 #[derive(Clone, Debug, PartialEq)]

@@ -5,7 +5,6 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::Path;
 
 use hms_inputs::files::{self, FileError};
-use hms_inputs::shell::quoted;
 use hms_inputs::{Inputs, SideFile, Texts};
 use hms_machine::Seed;
 use hms_trial::Detail;
@@ -17,12 +16,10 @@ use crate::campaign::{Frozen, SearchCampaign};
 use crate::plan::change::{StoredChange, stored_changes};
 use crate::plan::request::Request;
 use crate::plan::{SearchError, SearchPlan};
+use crate::storage::LAUNCH;
 use crate::storage::no_recommendation::NoRecommendation;
 
-use super::files::RESULT_FILE;
 use super::upgrade;
-
-pub(crate) const FILE: &str = "launch.json";
 
 /// The inputs of a search.
 #[derive(Clone, Debug)]
@@ -59,7 +56,7 @@ impl Launch {
     /// # Errors
     /// [`NoRecommendation::Unreadable`].
     pub fn read(folder: &Path) -> Result<Option<Launch>, NoRecommendation> {
-        let path = folder.join(FILE);
+        let path = folder.join(LAUNCH);
         if !path.is_file() {
             return upgrade::launch(folder);
         }
@@ -117,22 +114,10 @@ impl Launch {
     }
 }
 
-/// The command that continues the search in a folder, as a part of a sentence. An earlier release may
-/// have left the folder without its inputs.
-pub fn command_to_continue(folder: &Path) -> String {
-    if folder.join(FILE).is_file() {
-        // Without the flag, a folder that has a verdict only prints it.
-        let flag = if folder.join(RESULT_FILE).is_file() { " --resume" } else { "" };
-        format!("`hms evolve {}{flag}`", quoted(folder))
-    } else {
-        format!("its `hms evolve` command with --out {} --resume", quoted(folder))
-    }
-}
-
 /// A number that all searches have in common which differ only in method and seed.
 pub(super) fn problem_in(folder: &Path) -> Option<u64> {
     let mut launch: serde_json::Value =
-        serde_json::from_slice(&fs::read(folder.join(FILE)).ok()?).ok()?;
+        serde_json::from_slice(&fs::read(folder.join(LAUNCH)).ok()?).ok()?;
     launch.as_object_mut()?.remove("seed");
     launch["request"].as_object_mut()?.retain(|key, _| key != "algorithm" && key != "operators");
     if let Some(campaign) = launch.get_mut("campaign").and_then(serde_json::Value::as_object_mut) {
@@ -160,7 +145,7 @@ pub(super) fn write(folder: &Path, plan: &SearchPlan) -> Result<(), FileError> {
         campaign: plan.campaign().filter(|_| plan.request.constraints.is_empty()).map(Frozen::of),
     };
     files::replace(
-        &folder.join(FILE),
+        &folder.join(LAUNCH),
         &serde_json::to_vec_pretty(&stored).expect("texts and numbers are JSON"),
     )
 }

@@ -10,7 +10,6 @@ use chrono::{DateTime, Utc};
 use serde::Deserialize;
 
 use super::about::About;
-use super::files::RESULT_FILE;
 use super::folder::{StoredResult, has_ended};
 use super::launch::{self, Launch};
 use super::summary::Summary;
@@ -18,7 +17,7 @@ use crate::campaign::variant::Variant;
 use crate::goals::objective::Objective;
 use crate::stages::verdict::{Finding, Outcome};
 use crate::storage::tables::{GENERATIONS, HISTORY, LEADERS};
-use crate::storage::{SCENARIO_SEARCH, SEARCHES, TRIAL_LOG};
+use crate::storage::{RESULT_FILE, SCENARIO_SEARCH, SEARCHES, TRIAL_LOG};
 
 /// The last bytes of every whole Parquet file.
 const PARQUET_END: [u8; 4] = *b"PAR1";

@@ -19,7 +19,7 @@ use hms_trial::{Detail, parse_stack};
 use serde::{Deserialize, Serialize};
 
 use super::edits::edited_changes;
-use super::files::{RESULT_FILE, stack_path};
+use super::files::stack_path;
 use super::folder::StoredResult;
 use super::upgrade;
 use crate::campaign::settings::HELD_OUT_SEEDS;
@@ -39,7 +39,7 @@ use crate::stages::guard::checks::review;
 use crate::stages::verdict::{Finding, Hearing};
 use crate::stages::{Run, Surroundings};
 use crate::storage::no_recommendation::NoRecommendation;
-use crate::storage::{EvolveError, Folder, SCENARIO_SEARCH, TRIAL_LOG};
+use crate::storage::{EvolveError, Folder, RESULT_FILE, SCENARIO_SEARCH, TRIAL_LOG};
 
 /// The file that holds a [`Stored`].
 pub(crate) const RECOMMENDATION_FILE: &str = "recommendation.json";

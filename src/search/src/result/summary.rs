@@ -8,7 +8,6 @@ use hms_results::ResultsError;
 use hms_study::presets::DEFAULT;
 use serde::{Deserialize, Serialize};
 
-use super::files::RESULT_FILE;
 use super::upgrade;
 pub use crate::plan::change::Changed;
 use crate::plan::{KNEE, SearchPlan};
@@ -16,6 +15,7 @@ use crate::stages::analysis::contenders::{BASE, Comparison, Contender};
 use crate::stages::answer::SearchResult;
 use crate::stages::answer::study::Study;
 use crate::stages::verdict::Finding;
+use crate::storage::RESULT_FILE;
 
 /// A verdict.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

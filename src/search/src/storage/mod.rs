@@ -24,13 +24,12 @@ use std::{fs, io};
 use hms_inputs::files::{self, FileError};
 use hms_inputs::ledger::Ledger;
 use hms_inputs::lock::Lock;
+use hms_inputs::shell::quoted;
 use hms_results::{Build, ResultsError, check_writable};
 use hms_study::cache::{Cache, ProgramId};
 use hms_study::outcomes::Stopped;
 use hms_study::runner::ThreadError;
 use thiserror::Error;
-
-use crate::command_to_continue;
 
 /// The folder of the stack files.
 pub const BEST: &str = "best";
@@ -43,6 +42,10 @@ pub const BASE_STACK: &str = "base.toml";
 pub const SEARCHES: &str = "searches";
 /// What identifies a search.
 pub(crate) const SCENARIO_SEARCH: &str = "search.toml";
+/// The inputs of a search.
+pub(crate) const LAUNCH: &str = "launch.json";
+/// The file with the result as data.
+pub const RESULT_FILE: &str = "answer.json";
 /// The state of a campaign of an earlier release.
 pub(crate) const FORMER_STATE: [&str; 2] = ["checkpoint.bin", "individuals.bin"];
 pub(crate) const TRIAL_LOG: &str = "cells.bin";
@@ -191,6 +194,18 @@ pub(crate) fn holds_scenario(folder: &Path, identity: &str) -> bool {
 impl From<Stopped> for EvolveError {
     fn from(Stopped: Stopped) -> Self {
         EvolveError::Interrupted
+    }
+}
+
+/// The command that continues the search in a folder, as a part of a sentence. An earlier release may
+/// have left the folder without its inputs.
+pub fn command_to_continue(folder: &Path) -> String {
+    if folder.join(LAUNCH).is_file() {
+        // Without the flag, a folder that has a verdict only prints it.
+        let flag = if folder.join(RESULT_FILE).is_file() { " --resume" } else { "" };
+        format!("`hms evolve {}{flag}`", quoted(folder))
+    } else {
+        format!("its `hms evolve` command with --out {} --resume", quoted(folder))
     }
 }
 

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use thiserror::Error;
 
-use crate::command_to_continue;
+use super::command_to_continue;
 
 /// Why a folder has no recommendation.
 #[derive(Debug, Error)]

@@ -12,11 +12,13 @@ use hms_study::sources;
 
 use crate::genes::space::Changes;
 use crate::plan::{METHOD, SearchError, SearchPlan};
-use crate::result::files::{RESULT_FILE, best_so_far};
+use crate::result::files::best_so_far;
 use crate::result::launch::Launch;
 use crate::stages::answer::study::BEST;
 use crate::storage::tables::{FRONT, GENERATIONS, HISTORY, LEADERS};
-use crate::storage::{CAMPAIGN, EvolveError, FORMER_STATE, Folder, Opening, SCENARIO_SEARCH};
+use crate::storage::{
+    CAMPAIGN, EvolveError, FORMER_STATE, Folder, Opening, RESULT_FILE, SCENARIO_SEARCH,
+};
 
 /// The copy of the earlier search's best candidate, in the folder `best`.
 const INHERITED: &str = "inherited.toml";

@@ -25,7 +25,6 @@ use toml::Spanned;
 
 pub(super) use self::campaign_charts::{charts, front};
 pub use self::measured::check_stack_file;
-use super::files::RESULT_FILE;
 use super::folder::{Findings, StoredResult, is_in};
 use super::launch::Launch;
 use super::recommendation::Stored;
@@ -36,6 +35,7 @@ use crate::goals::objective::Objective;
 use crate::plan::request::Request;
 use crate::stages::front::Point;
 use crate::stages::verdict::Outcome;
+use crate::storage::RESULT_FILE;
 use crate::storage::no_recommendation::NoRecommendation;
 use crate::storage::tables::FRONT;
 
