@@ -399,6 +399,7 @@ fn a_check_names_what_differs_and_gives_no_verdict_on_few_traces() {
     ] {
         assert!(later.stdout.contains(part), "no `{part}` in:\n{}", later.stdout);
     }
+    assert_eq!(later.stdout.matches(" in the model and ").count(), 2, "{}", later.stdout);
     bench.write("few.csv", &spans(12, 20));
     hms(&bench, "check my.toml --against few.csv --plot it.svg").fails(5, &["too few traces"]);
     bench.write("haproxy.cfg", HAPROXY);
